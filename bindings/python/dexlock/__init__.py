@@ -1,21 +1,22 @@
 """Distributed locks for Python, provided by dex-lock.
 
-    with dexlock.Lock("nightly", wait=600) as lock:
+    locks = dexlock.Client("postgresql://app@db.example.com/app")
+    with locks.lock("nightly", wait=600) as lock:
         for row in rows:
             lock.check(need=2)              # raises dexlock.Lost if fewer than 2 s are left
             store(row, token=lock.token)
 """
 
 from ._async_lock import AsyncLock
-from ._election import Leader, observe, observe_async
+from ._client import Calls as _Calls, Client
+from ._election import Leader
 from ._errors import AlreadyDone, Busy, Deadlock, Error, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded
 from ._hold import Predecessor, Wanted
-from ._last_job import LastJob, last_job, last_job_async
+from ._last_job import LastJob
 from ._lock import Lock
-from ._reservations import (Reservation, list_reservations, list_reservations_async, reserve, reserve_async, unreserve,
-                            unreserve_all, unreserve_all_async, unreserve_async)
+from ._reservations import Reservation
 from ._rlock import RLock
-from ._value import StoredValue, read_value, read_value_async
+from ._value import StoredValue
 
 __version__ = "0.7.0"
 
@@ -24,5 +25,22 @@ __all__ = [
     "OutcomeUnknown", "Predecessor", "RLock", "StoredValue", "Superseded", "Wanted", "observe", "observe_async",
     "read_value", "read_value_async", "LastJob", "Reservation", "last_job", "last_job_async", "list_reservations",
     "list_reservations_async", "reserve", "reserve_async", "unreserve", "unreserve_all", "unreserve_all_async",
-    "unreserve_async"
+    "unreserve_async", "Client"
 ]
+
+# These functions, and locks without a client, use the servers that the environment selects.
+_default = _Calls()
+last_job = _default.last_job
+last_job_async = _default.last_job_async
+list_reservations = _default.list_reservations
+list_reservations_async = _default.list_reservations_async
+observe = _default.observe
+observe_async = _default.observe_async
+read_value = _default.read_value
+read_value_async = _default.read_value_async
+reserve = _default.reserve
+reserve_async = _default.reserve_async
+unreserve = _default.unreserve
+unreserve_async = _default.unreserve_async
+unreserve_all = _default.unreserve_all
+unreserve_all_async = _default.unreserve_all_async

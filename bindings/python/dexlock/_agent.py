@@ -1,39 +1,34 @@
-"""The process `dex-lock agent`, which holds all locks of this process. docs/reference/agent.md describes its protocol.
+"""The process `dex-lock agent`, which holds the locks of a client. docs/reference/agent.md describes its protocol.
 
-The agent is started for the first lock, and again by a child of fork(). A thread reads its events and passes them to
-callbacks, which must not block. The callback for `held` or `released` may also run on the thread that waits for that
-reply, and must tolerate being called twice.
+A thread reads its events and passes them to callbacks, which must not block. The callback for `held` or `released` may
+also run on the thread that waits for that reply, and must tolerate being called twice.
 """
 
 from __future__ import annotations
 
-import atexit
-import collections
 import contextlib
-import functools
 import itertools
 import json
 import math
-import operator
 import os
 import posix  # eventlet makes os.read() wait.
 import subprocess
 import sys
 import threading
 import traceback
-from typing import Any, Callable, Deque, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Optional, Set, Tuple
 
 from ._cleanup import run_due_cleanups
 from ._clock import now_ms, require_clock
 from ._errors import Error, error_of
 from ._event_pipe import open_event_pipe
-from ._exit import release_when_finalized
+from ._exit import AgentEnds
 from ._flag import Flag
 from ._green import has_greenlets, raise_in_main_greenlet
 from ._handlers import is_from_handler
 from ._program import PROTOCOL, cannot_run, choose_program
 from ._request_pipe import RequestPipe
-from ._threads import call_shielded
+from ._settings import Settings
 from ._variables import StartVariables
 
 Event = Dict[str, Any]
@@ -42,6 +37,7 @@ OnEvent = Callable[[Event], None]
 LINE_MAX = 65536  # bytes
 BACKLOG_PAUSE = 0.05  # Seconds for the agent to write more events after the pipe was emptied.
 CLEANUP_PERIOD = 0.5  # Seconds between checks for interrupted callers, while a request is open.
+RETIRED_LIMIT = 10.0  # Seconds for a retired agent to finish its last releases.
 
 _encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 _decode = json.JSONDecoder().raw_decode
@@ -56,10 +52,10 @@ def _request_line(number: int, do: str, keys: bytes) -> bytes:
     return b'{"id":%d,"do":"%b"%b,"warn_local":true}\n' % (number, do.encode(), keys)
 
 
-def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
+def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes], int, int]:
     """Returns the agent, and the descriptors of its input and its output."""
     require_clock()
-    program = choose_program()
+    program = choose_program(settings)
     with contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
         try:
             stdin, requests = os.pipe()
@@ -81,20 +77,24 @@ def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
 class Agent:
     """When the agent exits, every request that is still open receives an event called `ended`."""
 
-    def __init__(self) -> None:
+    def __init__(self, settings: Optional[Settings]) -> None:
+        self.settings = settings
         self.program = os.getpid()
         self.ended = False
+        self.is_retired = False
+        self._kill_at = math.inf
         self.deadlines: Dict[int, int] = {}  # of the locks that are held, as told last
         self._why_overdue: Dict[int, str] = {}
         self.events_received = 0
+        self._finished = threading.Event()
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
         self._may_expire: Set[int] = set()
         self._pinged_at = -1  # This many events had been received before the last ping.
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
-        self.variables = StartVariables()
-        self._process, requests, events = _start_process()
+        self.variables = StartVariables() if settings is None else None
+        self._process, requests, events = _start_process(settings)
         self._output = open_event_pipe(events)
         self._input = RequestPipe(requests)
         self._thread = threading.Thread(target=self._listen, name="dex-lock agent", daemon=True)
@@ -119,6 +119,9 @@ class Agent:
             on_event({"event": "ended", "why": "the lock belongs to the process that this one was forked from"})
             return
         self._told[number] = on_event
+        if self.is_retired and do.startswith("acquire"):  # Another thread has just closed the client.
+            self.forget(number)
+            raise closed_error()
         if not self.ended:
             self._input.send(line)
         elif self._told.pop(number, None) is not None:
@@ -155,6 +158,26 @@ class Agent:
         self.deadlines.pop(number, None)
         self._why_overdue.pop(number, None)
 
+    def retire(self) -> bool:
+        """Makes the agent exit, unless a request is open.
+
+        An acquisition is registered before it reads `is_retired`. It is therefore refused, or the second check sees it.
+        """
+        if not self._told:
+            self.is_retired = True
+            if not self._told:
+                self._kill_at = min(self._kill_at, now_ms() + RETIRED_LIMIT * 1000)
+                with contextlib.suppress(OSError):  # The program may have closed all its descriptors.
+                    self._input.close()
+        return self._kill_at != math.inf
+
+    def while_idle(self) -> Optional[float]:
+        """Runs on the thread that reads events while no request is open. Returns the seconds until the next call."""
+        return None
+
+    def wait_for_exit(self, seconds: float) -> None:
+        self._finished.wait(seconds)
+
     def disown(self) -> None:
         """Nobody here waits for the end of its process, which needs no warning."""
         self._process.returncode = 0
@@ -162,11 +185,11 @@ class Agent:
     def on_fork_in_child(self) -> None:
         self._output.stop_sharing()
 
-    def on_program_exit(self) -> None:
+    def on_program_exit(self) -> AgentEnds:
         self.disown()
         if not hasattr(sys, "last_value") or hasattr(sys, "ps1"):  # An uncaught exception is a crash.
             self.notify("exiting")
-        release_when_finalized(self._input.detach, self._output.fd, self._process.pid, bool(self.deadlines))
+        return self._input.detach, self._output.fd, self._process.pid
 
     def _listen(self) -> None:
         try:
@@ -203,8 +226,9 @@ class Agent:
 
     def _wait_for_events(self, least: float) -> None:
         limit = max(least, (self._look_at - now_ms()) / 1000, 0.001)
-        if self._told:
-            limit = min(limit, CLEANUP_PERIOD)
+        if self.is_retired and now_ms() >= self._kill_at:
+            self._process.kill()  # It holds no lock, but a child of fork() may keep its input open.
+        limit = min(limit, CLEANUP_PERIOD if self._told else self.while_idle() or math.inf)
         self._output.wait(None if limit == math.inf else limit)
 
     def _end_overdue(self, now: int) -> None:
@@ -242,7 +266,7 @@ class Agent:
         if kind == "hello" and event["protocol"] != PROTOCOL:
             self._why_ended = "it uses protocol %s, but this package needs %s" % (event["protocol"], PROTOCOL)
             self._process.kill()
-        elif kind == "hello":
+        elif kind == "hello" and self.variables is not None:
             self.variables.watch(event.get("variables", ()))
         elif kind == "renewed":
             for lock, deadline in event["deadlines"]:
@@ -274,6 +298,7 @@ class Agent:
             self._input.close()
             posix.close(self._output.fd)
         self._process.wait()
+        self._finished.set()
 
     def _end_event(self) -> Event:
         return {"event": "ended", "why": "dex-lock agent has exited: " + self._why_ended}
@@ -303,72 +328,5 @@ def checked(event: Event) -> Event:
     return event
 
 
-_agent: Optional[Agent] = None
-# The pipes to the agents of parent processes stay open. If a parent is killed, this process may still be working for
-# it, and the open pipe makes that agent let its leases expire.
-_parents: List[Agent] = []
-# These agents have exited. They are kept so that their finalizers run on a thread that starts a later agent.
-_retired: Deque[Optional[Agent]] = collections.deque(maxlen=4)
-
-
-class _StartMutexes(Dict[int, "threading.RLock"]):
-    """A mutex prevents a fork() while an agent starts, because the child would inherit the agent's ends of the pipes.
-
-    Servers such as uWSGI fork without Python's hooks, so each process ID has its own mutex.
-    """
-
-    def __missing__(self, process: int) -> threading.RLock:
-        return self.setdefault(process, threading.RLock())
-
-    def hook(self, method: str) -> Callable[[], object]:
-        """Returns a fork hook without Python code, in which an exception from a signal handler would be lost."""
-        return functools.partial(next, map(operator.methodcaller(method), map(self.__getitem__, iter(os.getpid, None))))
-
-
-_mutexes = _StartMutexes()
-
-
-def _leave_parents_agent() -> None:
-    global _agent
-    if _agent is not None and _agent.program != os.getpid():
-        _agent.disown()
-        _parents.append(_agent)
-        _agent = None
-
-
-def agent() -> Agent:
-    """Returns the agent of this process. It is started if there is none."""
-    running = _agent
-    if running is not None and not running.ended and running.program == os.getpid():
-        running.variables.warn_of_changes()
-        return running
-    return call_shielded(_start_agent)
-
-
-def _start_agent() -> Agent:
-    global _agent
-    with _mutexes[os.getpid()]:
-        _leave_parents_agent()
-        if _agent is None or _agent.ended:
-            _retired.append(_agent)
-            _agent = Agent()
-        return _agent
-
-
-def _after_fork_in_child() -> None:
-    _mutexes.clear()
-    if _agent is not None:
-        _agent.on_fork_in_child()
-    _leave_parents_agent()
-
-
-def _at_exit() -> None:
-    run_due_cleanups()
-    _leave_parents_agent()
-    if _agent is not None and not _agent.ended:
-        _agent.on_program_exit()
-
-
-os.register_at_fork(before=_mutexes.hook("acquire"), after_in_parent=_mutexes.hook("release"),
-                    after_in_child=_after_fork_in_child)
-atexit.register(_at_exit)
+def closed_error() -> Error:
+    return Error("this dexlock.Client is closed and accepts no new requests; create another one", "bad_argument")

@@ -10,7 +10,6 @@ from types import TracebackType
 from typing import Any, Awaitable, Callable, Optional, Set, Type, TypeVar
 
 from . import _arguments
-from ._agent import agent
 from ._calls import AsyncFlag, call_soon, wait_for_async
 from ._claim import Claim, Scope, anchored, scope_of_block
 from ._cleanup import Guard
@@ -230,8 +229,8 @@ class AsyncLock(LockBase):
             if self._on_lost is not None:
                 _run_callback(self._on_lost, why)
 
-        hold = claim.hold = Hold(agent(), claim.owner, settled.set, lambda why: call_soon(loop, on_loss, why),
-                                 self._on_wait)
+        hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set,
+                                 lambda why: call_soon(loop, on_loss, why), self._on_wait)
         hold.begin(self._request(wait))
         await wait_for_async(settled, hold.agent, wait)
         hold.granted()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import posix
 import sys
-from typing import Callable, Optional
+from typing import Callable, List, Optional, Tuple
 
 from ._green import blocking_sleep
 
@@ -17,14 +17,15 @@ RELEASE_LIMIT = 2.0  # seconds
 IDLE_LIMIT = 0.5  # seconds
 POLL_PERIOD = 0.002  # seconds
 
+# These are a function that gives up the descriptor of an agent's input, the descriptor of its output, and its ID.
+AgentEnds = Tuple[Callable[[], Optional[int]], int, int]
+
 
 class _FinalRelease:
     """Its destructor runs when modules are gone, so it keeps everything that it needs."""
 
-    def __init__(self, take_input: Callable[[], Optional[int]], output: int, pid: int, limit: float) -> None:
-        self._take_input = take_input
-        self._output = output
-        self._pid = pid
+    def __init__(self, agents: List[AgentEnds], limit: float) -> None:
+        self._agents = agents
         self._waitpid = posix.waitpid
         self._no_hang = posix.WNOHANG
         self._close = posix.close
@@ -36,29 +37,38 @@ class _FinalRelease:
         self._failure = OSError
 
     def __del__(self) -> None:
-        fd = self._take_input()
-        if fd is None:
-            return
+        closed = [(output, pid) for take_input, output, pid in self._agents if self._close_input(take_input())]
+        for output, pid in closed:
+            self._reap(output, pid)
+
+    def _close_input(self, fd: Optional[int]) -> bool:
         try:
-            self._close(fd)
-            while self._polls > 0 and not (self._agent_has_exited() and self._waitpid(self._pid, self._no_hang)[0]):
+            if fd is not None:
+                self._close(fd)
+        except self._failure:
+            return False  # The program has closed the descriptor itself.
+        return fd is not None
+
+    def _reap(self, output: int, pid: int) -> None:
+        try:
+            while not (self._agent_has_exited(output) and self._waitpid(pid, self._no_hang)[0]) and self._polls > 0:
                 self._polls -= 1
                 self._sleep(self._period)
         except self._failure:
             pass  # The program has closed the descriptors or reaped the agent itself.
 
-    def _agent_has_exited(self) -> bool:
+    def _agent_has_exited(self, output: int) -> bool:
         try:
-            return not self._read(self._output, 65536)
+            return not self._read(output, 65536)
         except self._no_data:
             return False
 
 
-def release_when_finalized(take_input: Callable[[], Optional[int]], output: int, pid: int, has_locks: bool) -> None:
-    """Closes the agent's input and waits for the end of its output, once no code can be working under a lock.
+def release_when_finalized(agents: List[AgentEnds], has_locks: bool) -> None:
+    """Closes each agent's input and waits for the end of its output, once no code can be working under a lock.
 
     An atexit function would be too early, because daemon threads and other atexit functions still run then.
     The interpreter clears the module `sys` last.
     """
     limit = RELEASE_LIMIT if has_locks else IDLE_LIMIT
-    setattr(sys, "_dexlock_final_release", _FinalRelease(take_input, output, pid, limit))
+    setattr(sys, "_dexlock_final_release", _FinalRelease(agents, limit))

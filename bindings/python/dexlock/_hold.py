@@ -130,7 +130,7 @@ class Hold:
         if self.refusal is not None:
             self.forget()
             raise self.refusal
-        _owners.register(self, self._owner, self.tokens)
+        _owners.register(self, self._owner, [(self.agent.settings, name) for name in self.tokens])
         if self.loss:
             _owners.unregister(self)
         return self

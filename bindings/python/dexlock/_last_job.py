@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional
 
-from ._agent import Event, agent
+from ._agent import Event
 from ._calls import call, call_async
+from ._connection import Connected
 
 
 class LastJob(NamedTuple):
@@ -19,14 +20,15 @@ class LastJob(NamedTuple):
     last_success: Optional[float]  # This is when the latest successful job ended.
 
 
-def last_job(name: str) -> Optional[LastJob]:
-    """Returns the outcome of the last `dex-lock run` or lock with `record_outcome`, or None if there is none."""
-    return _last_job(call(agent(), "last_job", name=name))
+class JobCalls(Connected):
 
+    def last_job(self, name: str) -> Optional[LastJob]:
+        """Returns the outcome of the last `dex-lock run` or lock with `record_outcome`, or None if there is none."""
+        return _last_job(call(self._connection.agent(), "last_job", name=name))
 
-async def last_job_async(name: str) -> Optional[LastJob]:
-    """last_job() for asyncio."""
-    return _last_job(await call_async(agent(), "last_job", name=name))
+    async def last_job_async(self, name: str) -> Optional[LastJob]:
+        """last_job() for asyncio."""
+        return _last_job(await call_async(self._connection.agent(), "last_job", name=name))
 
 
 def _last_job(answer: Event) -> Optional[LastJob]:

@@ -11,7 +11,6 @@ from types import TracebackType
 from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
-from ._agent import agent
 from ._claim import Claim, Scope, anchored, scope_of_block
 from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
@@ -193,7 +192,7 @@ class Lock(LockBase):
         settled = Flag()
         if self._lost.is_set():
             call_shielded(self._lost.clear)
-        hold = claim.hold = Hold(agent(), claim.owner, settled.set, self._tell_lost, self._on_wait)
+        hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set, self._tell_lost, self._on_wait)
         hold.begin(self._request(wait))
         hold.wait(settled, wait)
         hold.granted()

@@ -7,18 +7,22 @@ import functools
 import os
 import sys
 import time
-from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 from . import _arguments
 from ._acquire_request import AcquireRequest
 from ._arguments import Names
 from ._claim import Claim, Scope
 from ._cleanup import run_due_cleanups
+from ._connection import Connected
 from ._errors import Busy, Deadlock, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Predecessor, Wanted
 from ._owners import Owner, is_any_held, is_held_by_waiter
 from ._turns import Turns
+
+if TYPE_CHECKING:
+    from ._client import Client
 
 OneLock = TypeVar("OneLock", bound="LockBase")
 
@@ -31,7 +35,7 @@ TURN_CHECK_PERIOD = 5.0  # seconds
 calls_here: contextvars.ContextVar[Tuple[LockBase, ...]] = contextvars.ContextVar("dexlock calls", default=())
 
 
-class LockBase:
+class LockBase(Connected):
     """The lock called `name`. See __init__ for the options."""
 
     _AWAITS_CALLBACKS = False
@@ -45,7 +49,7 @@ class LockBase:
                  once: Optional[str] = None, waiting_max: Optional[int] = None, replace: bool = False,
                  replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], object]] = None,
                  order: Optional[int] = None, latest: bool = False, reservation_key: Optional[str] = None,
-                 record_outcome: bool = False) -> None:
+                 record_outcome: bool = False, client: Optional[Client] = None) -> None:
         """Times are in seconds.
 
         wait           How long to wait for the lock. 0 does not wait for a live holder. None waits indefinitely.
@@ -69,7 +73,12 @@ class LockBase:
         latest         Lets the holder finish. Only the newest waiter gets the lock, and the others are Superseded.
         reservation_key  The key of the reservation to work under. The default is $DEXLOCK_AS. See reserve().
         record_outcome   Makes the release store whether the work succeeded, for `dex-lock check` and last_job().
+        client         The Client whose servers have the lock. By default, the environment selects the servers.
         """
+        if isinstance(client, Connected):
+            self._connection = client._connection
+        elif client is not None:
+            raise TypeError("client must be a dexlock.Client, not %s" % type(client).__name__)
         self.name = name
         self.wait = wait
         self._keys: Dict[str, Any] = {
@@ -262,7 +271,7 @@ class LockBase:
         if not is_any_held():
             return False
         keys = self._keys
-        held = [is_held_by_waiter(name, caller, blocks_thread)
+        held = [is_held_by_waiter((self._connection.settings, name), caller, blocks_thread)
                 for name in [keys["name"], *keys["also"], *keys["any"]] if name is not None]
         return all(held) if keys["any"] else any(held)
 
@@ -272,6 +281,7 @@ class LockBase:
         return max(wait - (time.monotonic() - began), 0.001) if wait else wait
 
     def _prepare(self) -> None:
+        self._connection.require_open()
         run_due_cleanups()
         if self._is_parents():
             self._begin_anew(self._turns.in_this_process())

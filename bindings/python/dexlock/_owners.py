@@ -8,9 +8,13 @@ import os
 import sys
 import weakref
 from types import FrameType
-from typing import Dict, Iterable, NamedTuple, Optional
+from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
 from ._green import current_thread
+from ._settings import Settings
+
+# The same name stands for another lock on other servers.
+FullName = Tuple[Optional[Settings], str]
 
 
 class Owner(NamedTuple):
@@ -55,19 +59,19 @@ class Holders:
 
 
 # The callbacks of a WeakValueDictionary are Python code, in which an exception from a signal handler would be lost.
-_by_name: Dict[str, weakref.ref[Holders]] = {}
+_by_name: Dict[FullName, weakref.ref[Holders]] = {}
 # An entry of _by_name exists for as long as one of these lists refers to it.
 _by_hold: Dict[object, Iterable[Holders]] = {}
 
 
-def _holders_of(name: str) -> Holders:
+def _holders_of(name: FullName) -> Holders:
     holders, new = None, Holders()
     while holders is None:
         holders = _by_name.setdefault(name, weakref.ref(new, functools.partial(_by_name.pop, name)))()
     return holders
 
 
-def register(hold: object, owner: Owner, names: Iterable[str]) -> None:
+def register(hold: object, owner: Owner, names: Iterable[FullName]) -> None:
     _by_hold[hold] = entries = [_holders_of(name) for name in names]
     for holders in entries:
         holders.owners[hold] = owner
@@ -83,7 +87,7 @@ def is_any_held() -> bool:
     return bool(_by_hold)
 
 
-def is_held_by_waiter(name: str, waiter: Owner, blocks_thread: bool) -> bool:
+def is_held_by_waiter(name: FullName, waiter: Owner, blocks_thread: bool) -> bool:
     """Returns True if the lock cannot be released while `waiter` waits."""
     reference = _by_name.get(name)
     holders = None if reference is None else reference()

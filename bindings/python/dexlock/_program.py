@@ -12,9 +12,10 @@ import os
 import pwd
 import subprocess
 import sys
-from typing import Dict, List, NamedTuple, Optional
+from typing import Any, Dict, List, NamedTuple, Optional
 
 from ._errors import Error
+from ._settings import Settings
 
 PROTOCOL = 1
 PROBE_LIMIT = 30  # seconds
@@ -31,37 +32,46 @@ class Program(NamedTuple):
     environment: Optional[Dict[str, str]] = None  # None stands for the environment of this process.
 
 
-def choose_program() -> Program:
+def choose_program(settings: Optional[Settings] = None) -> Program:
+    program = _find_program(None if settings is None else settings.environment())
+    if settings is not None and ("DEXLOCK_LOCAL", "1") in settings:
+        if str((_probe(program.path) or {}).get("version")).startswith("0.2."):  # It would use configured servers.
+            raise Error("local=True needs a dex-lock program newer than 0.2.0; upgrade " + program.path, "bad_config")
+    return program
+
+
+def _find_program(environment: Optional[Dict[str, str]]) -> Program:
     named = os.environ.get("DEXLOCK_PROGRAM")
     if named:
-        return Program(named)
+        return Program(named, environment)
     beside_python = _programs_in([os.path.dirname(sys.executable)] if sys.executable else [])
     if os.path.exists(BUNDLED):
         own = BUNDLED
     elif beside_python:
         own = beside_python[0]
     else:
-        return Program("dex-lock")
+        return Program("dex-lock", environment)
     passed_over = []
     for path in _programs_in(os.get_exec_path()):
         passed_over.append(path)
         start = _start_of(path)
         if start == LAUNCHER_START:
             continue
-        is_compatible = _probe(path)
-        if is_compatible:
-            return Program(path)
-        if is_compatible is not None:
+        hello = _probe(path)
+        if hello:
+            return Program(path, environment)
+        if hello is not None:
             if start.startswith(b"#!"):
                 _require_explicit_servers(
                     "%s is a script that does not start a compatible agent, and it may select its own lock servers"
-                    % path, "the configuration directory")
+                    % path, "the configuration directory", environment)
             break
     for path in [*passed_over, *beside_python, USUAL_PROGRAM]:
         directory = _configuration_of(path)
         if os.path.exists(path) and directory != _configuration_of(own) and _is_configured(directory):
-            _require_explicit_servers("%s has its own configuration, which %s would not read" % (path, own), directory)
-    return Program(own, _environment_with_home())
+            _require_explicit_servers("%s has its own configuration, which %s would not read" % (path, own), directory,
+                                      environment)
+    return Program(own, _environment_with_home(environment))
 
 
 def cannot_run(path: str, error: OSError) -> Error:
@@ -91,8 +101,8 @@ def _start_of(path: str) -> bytes:
         raise cannot_run(path, error) from error
 
 
-def _probe(path: str) -> Optional[bool]:
-    """Returns whether the program's agent uses our protocol, or None for a pyenv-style shim without a program."""
+def _probe(path: str) -> Optional[Dict[str, Any]]:
+    """Returns the agent's `hello`, which is empty if it is incompatible, or None for a shim without a program."""
     try:
         # With an empty DEXLOCK_CONF, the agent contacts no server.
         done = subprocess.run([path, "agent"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -105,8 +115,8 @@ def _probe(path: str) -> Optional[bool]:
         raise cannot_run(path, error) from error
     with contextlib.suppress(ValueError, KeyError, TypeError):
         hello = json.loads(done.stdout.partition(b"\n")[0])
-        return bool(hello["event"] == "hello" and hello["protocol"] == PROTOCOL)
-    return None if done.returncode == COMMAND_NOT_FOUND and path.endswith("/shims/dex-lock") else False
+        return dict(hello) if hello["event"] == "hello" and hello["protocol"] == PROTOCOL else {}
+    return None if done.returncode == COMMAND_NOT_FOUND and path.endswith("/shims/dex-lock") else {}
 
 
 def _configuration_of(program: str) -> str:
@@ -125,15 +135,18 @@ def _is_configured(directory: str) -> bool:
     return False
 
 
-def _require_explicit_servers(why: str, directory: str) -> None:
-    if "DEXLOCK_CONF" not in os.environ and os.environ.get("DEXLOCK_LOCAL", "") in ("", "0"):
-        raise Error("cannot choose a dex-lock program without risking a change of lock servers: %s; set DEXLOCK_CONF "
-                    "to %s, or set DEXLOCK_PROGRAM to the program to use" % (why, directory), "bad_config")
+def _require_explicit_servers(why: str, directory: str, environment: Optional[Dict[str, str]]) -> None:
+    variables = environment or os.environ
+    if "DEXLOCK_CONF" not in variables and variables.get("DEXLOCK_LOCAL", "") in ("", "0"):
+        setting = "DEXLOCK_CONF" if environment is None else "the client's config_dir"
+        raise Error("cannot choose a dex-lock program without risking a change of lock servers: %s; set %s to %s, or "
+                    "set DEXLOCK_PROGRAM to the program to use" % (why, setting, directory), "bad_config")
 
 
-def _environment_with_home() -> Optional[Dict[str, str]]:
+def _environment_with_home(environment: Optional[Dict[str, str]]) -> Optional[Dict[str, str]]:
     """A static program cannot look up an LDAP user, so without HOME it would miss that user's configuration."""
-    if not os.environ.get("HOME", "").startswith("/"):
+    variables = environment or os.environ
+    if not variables.get("HOME", "").startswith("/"):
         with contextlib.suppress(KeyError):
-            return {**os.environ, "HOME": pwd.getpwuid(os.geteuid()).pw_dir}
-    return None
+            return {**variables, "HOME": pwd.getpwuid(os.geteuid()).pw_dir}
+    return environment

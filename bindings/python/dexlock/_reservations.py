@@ -6,10 +6,11 @@ import math
 from typing import Any, Callable, Dict, List, NamedTuple, Optional
 
 from . import _arguments
-from ._agent import Event, agent, checked
+from ._agent import Event, checked
 from ._arguments import Names
 from ._calls import USUAL_ANSWER_TIME, AsyncFlag, call, call_async, wait_for, wait_for_async
 from ._cleanup import Guard
+from ._connection import Connected, Connection
 from ._errors import Deadlock, Error, OutcomeUnknown
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
@@ -31,78 +32,73 @@ class Reservation(NamedTuple):
     of: Optional[int]
 
 
-def reserve(name: str, key: Optional[str] = None, *, duration: Optional[float] = None, note: str = "",
-            wait: Optional[float] = None, shared: bool = False, permits: int = 1, of: Optional[int] = None,
-            any_of: Names = (), on_wait: OnWait = None) -> Reservation:
-    """Waits for the lock and reserves it, or extends the reservation that the key already has. Times are in seconds.
+class ReservationCalls(Connected):
 
-    key        Only clients with this key can acquire the lock. The default is $DEXLOCK_AS.
-    duration   Ends the reservation after this long. By default, it lasts until unreserve() is called.
-    note       The reason, which waiting clients see.
+    def reserve(self, name: str, key: Optional[str] = None, *, duration: Optional[float] = None, note: str = "",
+                wait: Optional[float] = None, shared: bool = False, permits: int = 1, of: Optional[int] = None,
+                any_of: Names = (), on_wait: OnWait = None) -> Reservation:
+        """Waits for the lock and reserves it, or extends the reservation that the key already has.
 
-    The other options are those of Lock. The call raises Busy if the wait ends first. After OutcomeUnknown or an
-    interruption, the reservation may exist, and it is safe to call reserve() again or unreserve().
-    """
-    keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
-    answered = Flag()
-    change = _Change(answered.set, on_wait)
-    wait = _arguments.wait_seconds(wait)
-    with Guard(change.give_up):
-        change.send_reserve(keys, wait, blocks_thread=True)
-        change.wait(answered, wait)
-    return _reserved(change.answer())
+        key        Only clients with this key can acquire the lock. The default is $DEXLOCK_AS.
+        duration   Ends the reservation after this many seconds. By default, it lasts until unreserve() is called.
+        note       The reason, which waiting clients see.
 
+        The other options are those of Lock. The call raises Busy if the wait ends first. After OutcomeUnknown or an
+        interruption, the reservation may exist, and it is safe to call reserve() again or unreserve().
+        """
+        keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
+        answered = Flag()
+        change = _Change(self._connection, answered.set, on_wait)
+        wait = _arguments.wait_seconds(wait)
+        with Guard(change.give_up):
+            change.send_reserve(keys, wait, blocks_thread=True)
+            change.wait(answered, wait)
+        return _reserved(change.answer())
 
-async def reserve_async(name: str, key: Optional[str] = None, *, duration: Optional[float] = None, note: str = "",
-                        wait: Optional[float] = None, shared: bool = False, permits: int = 1, of: Optional[int] = None,
-                        any_of: Names = (), on_wait: OnWait = None) -> Reservation:
-    """reserve() for asyncio. Cancelling the task ends the wait. `on_wait` is called on another thread."""
-    keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
-    answered = AsyncFlag()
-    change = _Change(answered.set, on_wait)
-    wait = _arguments.wait_seconds(wait)
-    with Guard(change.give_up):
-        change.send_reserve(keys, wait, blocks_thread=False)
-        await change.wait_async(answered, wait)
-    return _reserved(change.answer())
+    async def reserve_async(self, name: str, key: Optional[str] = None, *, duration: Optional[float] = None,
+                            note: str = "", wait: Optional[float] = None, shared: bool = False, permits: int = 1,
+                            of: Optional[int] = None, any_of: Names = (), on_wait: OnWait = None) -> Reservation:
+        """reserve() for asyncio. Cancelling the task ends the wait. `on_wait` is called on another thread."""
+        keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
+        answered = AsyncFlag()
+        change = _Change(self._connection, answered.set, on_wait)
+        wait = _arguments.wait_seconds(wait)
+        with Guard(change.give_up):
+            change.send_reserve(keys, wait, blocks_thread=False)
+            await change.wait_async(answered, wait)
+        return _reserved(change.answer())
 
+    def unreserve(self, name: str, key: Optional[str] = None) -> bool:
+        """Ends the reservation of `key`, which defaults to $DEXLOCK_AS. Returns False if there was none."""
+        return bool(_end(self._connection, name, key=_required_key(key)))
 
-def unreserve(name: str, key: Optional[str] = None) -> bool:
-    """Ends the reservation of `key`, which defaults to $DEXLOCK_AS. Returns False if there was none."""
-    return bool(_end(name, key=_required_key(key)))
+    async def unreserve_async(self, name: str, key: Optional[str] = None) -> bool:
+        """unreserve() for asyncio."""
+        return bool(await _end_async(self._connection, name, key=_required_key(key)))
 
+    def unreserve_all(self, name: str) -> List[Reservation]:
+        """Ends all reservations of the lock, whatever their keys are, and returns them."""
+        return _end(self._connection, name, force=True)
 
-async def unreserve_async(name: str, key: Optional[str] = None) -> bool:
-    """unreserve() for asyncio."""
-    return bool(await _end_async(name, key=_required_key(key)))
+    async def unreserve_all_async(self, name: str) -> List[Reservation]:
+        """unreserve_all() for asyncio."""
+        return await _end_async(self._connection, name, force=True)
 
+    def list_reservations(self, name: str) -> List[Reservation]:
+        """Returns the lock's reservations that have not expired."""
+        return _reservations(name, call(self._connection.agent(), "list_reservations", name=name))
 
-def unreserve_all(name: str) -> List[Reservation]:
-    """Ends all reservations of the lock, whatever their keys are, and returns them."""
-    return _end(name, force=True)
-
-
-async def unreserve_all_async(name: str) -> List[Reservation]:
-    """unreserve_all() for asyncio."""
-    return await _end_async(name, force=True)
-
-
-def list_reservations(name: str) -> List[Reservation]:
-    """Returns the lock's reservations that have not expired."""
-    return _reservations(name, call(agent(), "list_reservations", name=name))
-
-
-async def list_reservations_async(name: str) -> List[Reservation]:
-    """list_reservations() for asyncio."""
-    return _reservations(name, await call_async(agent(), "list_reservations", name=name))
+    async def list_reservations_async(self, name: str) -> List[Reservation]:
+        """list_reservations() for asyncio."""
+        return _reservations(name, await call_async(self._connection.agent(), "list_reservations", name=name))
 
 
 class _Change:
     """A request to make or end a reservation. Its effect would outlast an agent that fails before it replies."""
 
-    def __init__(self, wake: Callable[[], None], on_wait: OnWait = None) -> None:
+    def __init__(self, connection: Connection, wake: Callable[[], None], on_wait: OnWait = None) -> None:
         self._on_wait = _arguments.callback("on_wait", on_wait)
-        self.agent = agent()
+        self.agent = connection.agent()
         self._number = self.agent.new_id()
         self._wake = wake
         self._reply: Event = {}
@@ -116,7 +112,8 @@ class _Change:
         if wait is None and not keys["shared"] and "of" not in keys:
             caller = current_owner()
             self._waits_for_itself = all([
-                is_held_by_waiter(name, caller, blocks_thread) for name in [keys["name"], *keys["any"]]])
+                is_held_by_waiter((self.agent.settings, name), caller, blocks_thread)
+                for name in [keys["name"], *keys["any"]]])
         self.send("reserve", wait_ms=None if wait is None else round(wait * 1000), **keys)
 
     def wait(self, answered: Flag, expected: Optional[float]) -> None:
@@ -165,18 +162,18 @@ def _unknown(why: str) -> OutcomeUnknown:
                           "outcome_unknown")
 
 
-def _end(name: str, **keys: Any) -> List[Reservation]:
+def _end(connection: Connection, name: str, **keys: Any) -> List[Reservation]:
     answered = Flag()
-    change = _Change(answered.set)
+    change = _Change(connection, answered.set)
     with Guard(change.forget):
         change.send("unreserve", name=name, **keys)
         change.wait(answered, USUAL_ANSWER_TIME)
     return _reservations(name, change.answer())
 
 
-async def _end_async(name: str, **keys: Any) -> List[Reservation]:
+async def _end_async(connection: Connection, name: str, **keys: Any) -> List[Reservation]:
     answered = AsyncFlag()
-    change = _Change(answered.set)
+    change = _Change(connection, answered.set)
     with Guard(change.forget):
         change.send("unreserve", name=name, **keys)
         await change.wait_async(answered, USUAL_ANSWER_TIME)

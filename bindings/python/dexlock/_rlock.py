@@ -9,22 +9,22 @@ from ._claim import Scope
 from ._cleanup import run_due_cleanups
 from ._hold import Hold
 from ._lock import Lock
-from ._owners import Owner, current_owner
+from ._owners import FullName, Owner, current_owner
 
 # These are the plain locks that owners have taken. Only its owner removes an entry, which can outlast the hold.
-_entries: Dict[Tuple[Owner, str], Lock] = {}
+_entries: Dict[Tuple[Owner, FullName], Lock] = {}
 
 
 class RLock(Lock):
     """A Lock that the thread or task which holds it may acquire again. The last release frees it.
 
-    The holder may use any RLock object with the same names, sharing and `once` key. The times and callbacks of the
-    outermost acquisition apply. release() raises RuntimeError if the caller does not hold the lock.
+    The holder may use any RLock object with the same client settings, names, sharing and `once` key. The times and
+    callbacks of the outermost acquisition apply. release() raises RuntimeError if the caller does not hold the lock.
     """
 
-    def _key(self) -> Tuple[Owner, str]:
+    def _key(self) -> Tuple[Owner, FullName]:
         identity = [self._keys.get(key) for key in ("name", "also", "any", "shared", "permits", "of", "once")]
-        return current_owner()._replace(pool_job=None), repr(identity)
+        return current_owner()._replace(pool_job=None), (self._connection.settings, repr(identity))
 
     def _take(self, scope: Scope, wait: Optional[float]) -> None:
         if self._is_parents():

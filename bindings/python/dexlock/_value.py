@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional
 
-from ._agent import Event, agent
+from ._agent import Event
 from ._calls import call, call_async
+from ._connection import Connected
 
 
 class StoredValue(NamedTuple):
@@ -14,14 +15,15 @@ class StoredValue(NamedTuple):
     by_holder: bool  # which has the lock still
 
 
-def read_value(name: str) -> Optional[StoredValue]:
-    """Returns the lock's latest value from a majority of the lock servers, or None if none was ever stored."""
-    return _stored_value(call(agent(), "read_value", name=name))
+class ValueCalls(Connected):
 
+    def read_value(self, name: str) -> Optional[StoredValue]:
+        """Returns the lock's latest value from a majority of the lock servers, or None if none was ever stored."""
+        return _stored_value(call(self._connection.agent(), "read_value", name=name))
 
-async def read_value_async(name: str) -> Optional[StoredValue]:
-    """read_value() for asyncio."""
-    return _stored_value(await call_async(agent(), "read_value", name=name))
+    async def read_value_async(self, name: str) -> Optional[StoredValue]:
+        """read_value() for asyncio."""
+        return _stored_value(await call_async(self._connection.agent(), "read_value", name=name))
 
 
 def _stored_value(answer: Event) -> Optional[StoredValue]:

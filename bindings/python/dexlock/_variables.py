@@ -1,4 +1,4 @@
-"""Warns of environment variables that have changed since the agent started.
+"""Warns of environment variables that have changed since the default client's agent started.
 
 The agent keeps its environment. Starting another one would move the locks of programs that are already deployed.
 """
@@ -10,19 +10,20 @@ import sys
 from typing import Dict, Iterable
 
 from ._handlers import reraise_if_from_handler
+from ._settings import current_environment
 
 COMMON_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME",
                     "XDG_CONFIG_HOME")
 WARNING = """dex-lock: warning: %s has changed since this program's first call to dexlock, and the change is ignored
   the program keeps its earlier locks and credentials, so a program with the new value may hold the same locks
-  set the variable before the first call, or restart the program with the new value
+  set the variable before the first call, or create a dexlock.Client with the new settings
 """
 
 
 class StartVariables:
 
     def __init__(self) -> None:
-        self._at_start = {name: os.environ.get(name) for name in os.environ}  # Another thread may remove a name.
+        self._at_start = current_environment()
         self._unreported: Dict[str, bool] = dict.fromkeys(COMMON_VARIABLES, True)
 
     def watch(self, names: Iterable[str]) -> None:

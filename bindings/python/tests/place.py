@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -12,11 +13,17 @@ import time
 import unittest
 from typing import Any, Callable, Dict, List
 
-import dexlock._agent as agent_module
+import dexlock
+from dexlock import _connection
 
 PATIENCE = 120.0  # seconds; what takes milliseconds has failed by then on any machine
 PACKAGE = pathlib.Path(__file__).resolve().parent.parent
 SERVER = PACKAGE.parents[1] / "tests/servers/native"
+
+
+def agent() -> Any:
+    """Returns the agent of the locks that name no client."""
+    return dexlock.Lock._connection.agent()
 
 
 def eventually(true: Callable[[], Any]) -> None:
@@ -25,6 +32,12 @@ def eventually(true: Callable[[], Any]) -> None:
         if time.monotonic() > end:
             raise AssertionError("gave up waiting")
         time.sleep(0.02)
+
+
+def recipe(heading):
+    """Returns the first code block below this heading of the README."""
+    text = (PACKAGE / "README.md").read_text()
+    return re.search(r"### %s\n.*?```python\n(.*?)```" % heading, text, re.DOTALL).group(1)
 
 
 class PlaceTest(unittest.TestCase):
@@ -72,13 +85,13 @@ class PlaceTest(unittest.TestCase):
 
     @staticmethod
     def end_agent() -> None:
-        agent = agent_module._agent
-        if agent is not None:
-            agent._input.close()
-            agent._thread.join()
+        running = _connection._current.get(dexlock.Lock._connection.settings)
+        if running is not None:
+            running._input.close()
+            running._thread.join()
 
     def signal_agent(self, number: signal.Signals) -> None:
-        os.kill(agent_module.agent()._process.pid, number)
+        os.kill(agent()._process.pid, number)
 
     def break_lock(self, name: str, token: int) -> None:
         subprocess.run(["dex-lock", "break", name, "--token", str(token)], check=True, capture_output=True)

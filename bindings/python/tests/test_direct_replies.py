@@ -11,10 +11,10 @@ import unittest
 from unittest import mock
 
 import dexlock
-from dexlock._agent import Agent, agent
+from dexlock._agent import Agent
 from dexlock._event_pipe import SharedEventPipe
 
-from place import PATIENCE, PlaceTest, eventually
+from place import PATIENCE, PlaceTest, agent, eventually
 
 
 def warm_up():
@@ -135,7 +135,7 @@ class DirectReplyTest(PlaceTest):
 import dexlock, os
 lock = dexlock.Lock("job", timeout=3600)
 lock.acquire()
-reader = dexlock._agent.agent()._thread
+reader = dexlock._connection.DEFAULT.agent()._thread
 os.closerange(3, 100)
 lock.lost.wait()
 reader.join()

@@ -16,7 +16,7 @@ import dexlock, multiprocessing, os, subprocess, sys, time
 if __name__ == "__main__":
     dexlock.Lock("%s", timeout=3600, stop_timeout=%d).acquire()
     %s
-    print(dexlock._agent.agent()._process.pid, flush=True)
+    print(dexlock._connection.DEFAULT.agent()._process.pid, flush=True)
     %s
 """
 

@@ -9,7 +9,7 @@ import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from place import PACKAGE, PATIENCE, PlaceTest, eventually
+from place import PATIENCE, PlaceTest, eventually, recipe
 
 DEBIAN_PYTHON = "/usr/bin/python3"
 
@@ -36,13 +36,11 @@ PATCHES = {
 }
 
 
-def recipe(heading):
-    """Returns the first code block below this heading of the README."""
-    text = (PACKAGE / "README.md").read_text()
-    return re.search(r"### %s\n.*?```python\n(.*?)```" % heading, text, re.DOTALL).group(1)
-
-
 class FrameworkTest(PlaceTest):
+
+    def setUp(self):
+        super().setUp()
+        os.environ["DATABASE_URL"] = (self.place / "lock_servers").read_text()
 
     def launch(self, words, **options):
         process = self.start(words, of=[], cwd=self.place, **options)
@@ -97,6 +95,23 @@ dexlock.Lock("at-exit", timeout=3600).acquire()
 print(len(finished))
 """))
                 eventually(lambda: self.is_free("at-exit"))
+
+    def test_greenlets_create_and_close_clients(self):
+        for library, patch in PATCHES.items():
+            with self.subTest(library):
+                self.assertEqual("20\n", self.output_of(patch + """
+import os, threading, dexlock
+finished = []
+def work(number):
+    with dexlock.Client(local=True, state_dir="state%d" % (number % 2)) as locks, locks.lock("x"):
+        finished.append(number)
+threads = [threading.Thread(target=work, args=(number,)) for number in range(20)]
+for thread in threads:
+    thread.start()
+for thread in threads:
+    thread.join()
+print(len(finished))
+"""))
 
     def test_a_job_that_keeps_the_processor_for_longer_than_its_timeout_is_recorded(self):
         self.assertEqual("ran\n", self.output_of(PATCHES["gevent"] + """
@@ -173,10 +188,10 @@ app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out
         (self.place / "shop/__init__.py").touch()
         (commands / "migrate_locked.py").write_text(recipe("Django"))
         manage = """
-import sys
+import os, sys
 from django.conf import settings
 from django.core.management import execute_from_command_line
-settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="test",
+settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="test", DATABASE_URL=os.environ["DATABASE_URL"],
                    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}})
 execute_from_command_line(sys.argv)
 """
@@ -185,9 +200,11 @@ execute_from_command_line(sys.argv)
 
     def test_the_recipe_for_ticks_runs_a_job_once_for_each_due_time(self):
         program = recipe("Once per tick") + """
+import os
+locks = dexlock.Client(os.environ["DATABASE_URL"])
 for now in 1799020799, 1799020801, 1799021100:
     time.time = lambda: now
-    once_per_tick("sync", 300, lambda: print(now))
+    once_per_tick(locks, "sync", 300, lambda: print(now))
 """
         self.assertEqual("1799020799\n1799021100\n", self.output_of(program))
         self.assertIn("2027-01-04T00:05:00Z", subprocess.check_output(["dex-lock", "once", "sync"], text=True))

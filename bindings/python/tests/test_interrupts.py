@@ -19,10 +19,9 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Type
 from unittest import mock
 
 import dexlock
-from dexlock._agent import agent
 
 from interrupts import Catchable, Interrupter, cover_all_steps_again, under_test
-from place import PATIENCE, PlaceTest, eventually
+from place import PATIENCE, PlaceTest, agent, eventually
 
 LEASE = 3600  # No lease expires during a test.
 SAMPLE = 5  # One step in this many is also tested with two exceptions.

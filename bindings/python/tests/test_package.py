@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib.util
+import os
 import pathlib
 import subprocess
 import sys
@@ -27,6 +28,7 @@ class PackageTest(PlaceTest):
 
     def test_the_wheel_has_all_that_the_example_needs(self) -> None:
         wheel = self.place / back_end().build_wheel(str(self.place))
+        os.environ["DATABASE_URL"] = (self.place / "lock_servers").read_text()
         example = pathlib.Path(PACKAGE, "../../examples/worker.py").read_text()
         program = "import sys; sys.path.insert(0, %r)\n%s" % (str(wheel), example)
         done = subprocess.run([sys.executable, "-I", "-c", program],

@@ -1,0 +1,248 @@
+"""A Client names its servers, keeps its locks apart from other clients' locks, and leaves no agent behind."""
+
+import asyncio
+import gc
+import os
+import pathlib
+import pickle
+import signal
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock, skipUnless
+
+import dexlock
+
+from place import PATIENCE, SERVER, PlaceTest, eventually, recipe
+
+TWO_CLIENTS = """
+import dexlock, os
+clients = [dexlock.Client("dir:%s/%s" % (os.environ["HOME"], name)) for name in ("one", "two")]
+held = [client.lock("x", timeout=3600) for client in clients]
+for lock in held:
+    lock.acquire()
+"""
+
+
+def agent_of(client):
+    return pathlib.Path("/proc/%d" % client._connection.agent()._process.pid)
+
+
+class ClientTest(PlaceTest):
+
+    def client(self, *servers, **options):
+        client = dexlock.Client(*servers, **options)
+        self.addCleanup(client.close)
+        return client
+
+    def native(self):
+        return self.client((self.place / "lock_servers").read_text().split())
+
+    def local(self, name="local", **options):
+        return self.client(local=True, state_dir=self.place / name, **options)
+
+    def output_of(self, program):
+        done = subprocess.run([sys.executable, "-W", "error::ResourceWarning", "-c", program], capture_output=True,
+                              text=True, timeout=PATIENCE)
+        self.assertEqual((0, ""), (done.returncode, done.stderr))
+        return done.stdout
+
+    def test_a_missing_or_wrong_setting_is_an_error_that_shows_no_password(self):
+        url = "postgresql://app:secret@127.0.0.1/app"
+        cases = [{}, {"local": "0"}, {"state_dir": self.place}, {"servers": url, "local": True}, {"config_dir": url},
+                 {"config_dir": self.place / "missing"}, {"servers": url.encode()}, {"servers": url + "\0"}]
+        for empty in None, "None", "", " \n", [], [url, ""], [None]:
+            cases += [{"servers": empty}, {"servers": empty, "local": True}, {"config_dir": empty},
+                      {"servers": empty, "config_dir": self.place}, {"local": True, "state_dir": empty}]
+        for env in {"DEXLOCK_SERVERS": url}, {"PGPASSWORD": None}, {"PGPASSWORD=secret": ""}, [url]:
+            cases.append({"local": True, "env": env})
+        for options in cases:
+            with self.subTest(options):
+                with self.assertRaises(dexlock.Error) as caught:
+                    dexlock.Client(**options)
+                self.assertEqual("bad_config", caught.exception.code)
+                self.assertNotIn("secret", str(caught.exception))
+        self.assertRaises(TypeError, dexlock.Lock, "x", client=url)
+        (self.place / "empty").mkdir()
+        with self.assertRaisesRegex(dexlock.Error, "lock_servers"):
+            self.client(config_dir=self.place / "empty").lock("x").acquire()
+
+    def test_only_the_options_select_the_locks(self):
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(self.place)
+        with dexlock.Lock("x"), mock.patch.dict(os.environ, DEXLOCK_LOCAL="1", DEXLOCK_SERVERS="", DEXLOCK_CONF=""):
+            clients = self.native(), self.client(config_dir=".")
+            os.chdir("/")
+            for client in clients:
+                self.assertFalse(client.lock("x").acquire(blocking=False))
+            with self.local().lock("x", wait=0):
+                pass
+
+    def test_a_password_reaches_only_the_environment_of_the_agent(self):
+        os.environ.update(PGUSER="first", AWS_SESSION_TOKEN="inherited", AWS_REGION="here")
+        client = self.local(env={"PGPASSWORD": "secret", "AWS_ACCESS_KEY_ID": "own"})
+        os.environ.update(PGUSER="later", PGDATABASE="later")
+        before = dict(os.environ)
+        with client.lock("x") as lock:
+            variables = (agent_of(client) / "environ").read_text().split("\0")
+            shown = repr([client, lock, vars(lock), vars(client._connection)])
+            self.assertNotIn("secret", shown + (agent_of(client) / "cmdline").read_text())
+        self.assertEqual(before, dict(os.environ))
+        for variable in "PGPASSWORD=secret", "PGUSER=first", "DEXLOCK_AWS_ACCESS_KEY_ID=own", "AWS_REGION=here":
+            self.assertTrue(variable in variables, variable)
+        self.assertFalse({"PGDATABASE=later", "AWS_SESSION_TOKEN=inherited"}.intersection(variables))
+
+    def test_every_call_uses_the_servers_of_its_client(self):
+        async def use(locks):
+            async with locks, locks.async_lock("x", reservation_key="key") as lock:
+                await lock.store_value("second")
+                self.assertEqual("second", (await locks.read_value_async("x")).text)
+                self.assertEqual("second", (await locks.observe_async("x").__anext__()).value)
+                self.assertTrue((await locks.last_job_async("x")).succeeded)
+                self.assertEqual([await locks.reserve_async("y", "key")], await locks.list_reservations_async("y"))
+                self.assertTrue(await locks.unreserve_async("y", "key"))
+                self.assertEqual(1, len(await locks.unreserve_all_async("x")))
+
+        os.environ["DEXLOCK_CONF"] = ""  # The default client would fail.
+        locks = self.local()
+        with locks.lock("x", record_outcome=True) as lock:
+            lock.store_value("first")
+            self.assertEqual(("first", "first"), (locks.read_value("x").text, next(locks.observe("x")).value))
+        self.assertTrue(locks.last_job("x").succeeded)
+        self.assertEqual((False, []), (locks.unreserve("x", "key"), locks.unreserve_all("x")))
+        self.assertEqual([locks.reserve("x", "key")], locks.list_reservations("x"))
+        asyncio.run(use(locks))
+        self.assertRaisesRegex(dexlock.Error, "closed", locks.read_value, "x")
+
+    def test_nesting_and_deadlocks_depend_on_the_settings(self):
+        with self.local().rlock("x"), self.native().rlock("x") as outer:
+            self.assertFalse(self.is_free("x"))
+            with self.native().rlock("x") as inner:
+                self.assertEqual(outer.token, inner.token)
+            self.assertRaises(dexlock.Deadlock, self.native().lock("x").acquire)
+            self.assertRaises(dexlock.Deadlock, self.native().reserve, "x", "key")
+
+    def test_a_pickle_keeps_the_options_but_no_inherited_variables(self):
+        os.environ["PGPASSWORD"] = "inherited"
+        locks = self.local()
+        data = pickle.dumps((locks, locks.lock("x"), dexlock.read_value))
+        self.assertNotIn(b"inherited", data)
+        client, lock, read_default = pickle.loads(data)
+        with client, lock:
+            lock.store_value("text")
+            self.assertEqual(["text", "text"], [one.read_value("x").text for one in (locks, client)])
+            self.assertIsNone(read_default("x"))
+
+    def test_closing_keeps_held_locks_and_waiters(self):
+        locks, waiting = self.native(), threading.Event()
+        agent = agent_of(locks)
+        with ThreadPoolExecutor(1) as pool, mock.patch("dexlock._connection.LINGER", 0.01):
+            with locks.rlock("x") as lock:
+                waiter = pool.submit(locks.lock("x", on_wait=lambda why: waiting.set())(lambda: "ran"))
+                self.assertTrue(waiting.wait(PATIENCE))
+                locks.close()
+                self.assertRaisesRegex(dexlock.Error, "closed", locks.lock("y").acquire)
+                with lock:
+                    lock.store_value("still working")
+                self.assertFalse(self.is_free("x"))
+            self.assertEqual("ran", waiter.result())
+            eventually(lambda: not agent.exists())
+        self.assertTrue(self.is_free("x"))
+
+    def test_closing_does_not_free_a_lock_that_was_left_to_expire(self):
+        with self.assertRaises(KeyboardInterrupt), self.native() as locks, locks.lock("x", timeout=3600):
+            agent = agent_of(locks)
+            self.start(["sleep", "600"], of=[])
+            raise KeyboardInterrupt
+        eventually(lambda: not agent.exists())
+        self.assertFalse(self.native().lock("x").acquire(wait=0.5))
+
+    def test_a_request_that_races_with_close_is_refused(self):
+        locks = self.native()
+        agent = locks._connection.agent()
+        with mock.patch.object(locks._connection, "agent", lambda: locks.close() or agent):
+            self.assertRaisesRegex(dexlock.Error, "closed", locks.lock("x").acquire)
+
+    def test_equal_clients_share_an_agent_that_exits_when_they_are_gone(self):
+        descriptors = len(os.listdir("/proc/self/fd"))
+        lock = dexlock.Client(config_dir=self.place).lock("x")
+        agent = agent_of(lock)
+        for _ in range(20):
+            with dexlock.Client(config_dir=self.place) as locks, locks.lock("x"):
+                self.assertEqual(agent, agent_of(locks))
+        del lock
+        gc.collect()
+        eventually(lambda: not agent.exists() and len(os.listdir("/proc/self/fd")) <= descriptors)
+
+    def test_a_forked_child_does_not_keep_the_agent_of_a_closed_client(self):
+        locks = self.native()
+        agent = agent_of(locks)
+        child = os.fork()
+        if child == 0:
+            time.sleep(3600)
+            os._exit(0)
+        self.addCleanup(os.waitpid, child, 0)
+        self.addCleanup(os.kill, child, signal.SIGKILL)
+        with mock.patch("dexlock._agent.RETIRED_LIMIT", 0):
+            locks.close()
+            eventually(lambda: not agent.exists())
+
+    def test_a_forked_child_cannot_use_or_end_the_locks_of_either_client(self):
+        self.assertEqual("False False\n" * 2, self.output_of(TWO_CLIENTS + """
+import sys, warnings
+warnings.simplefilter("ignore", DeprecationWarning)
+if os.fork() == 0:
+    for client, lock in zip(clients, held):
+        with client, client.lock("y"):
+            print(lock.locked(), lock.acquire(blocking=False))
+    sys.exit()
+os.wait()
+for lock in held:
+    lock.store_value("still held")
+"""))
+
+    def test_the_locks_of_all_clients_last_through_atexit_and_are_then_released(self):
+        self.assertEqual("[None, None]\n", self.output_of("""
+import atexit
+atexit.register(lambda: print([lock.store_value("still held") for lock in held]))
+""" + TWO_CLIENTS))
+        self.output_of(TWO_CLIENTS)
+
+    def test_local_locks_are_refused_with_an_agent_that_would_ignore_the_choice(self):
+        program = self.place / "old-agent"
+        program.write_text("""#!/bin/sh\necho '{"event":"hello","protocol":1,"version":"0.2.0"}'\n""")
+        program.chmod(0o755)
+        os.environ["DEXLOCK_PROGRAM"] = str(program)
+        self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", self.local().lock("x").acquire)
+
+    def test_the_fixture_of_the_readme_gives_each_test_its_own_locks(self):
+        names = {}
+        with mock.patch.dict(sys.modules, pytest=mock.Mock(fixture=lambda function: function)):
+            exec(recipe("pytest"), names)
+        for directory in "one", "two":
+            for locks in names["locks"](self.place / directory):
+                names["test_an_order_is_confirmed_once"](locks)
+
+    @skipUnless(os.environ.get("DEXLOCK_LONG"), "starts PostgreSQL; set DEXLOCK_LONG=1")
+    def test_the_recipe_for_rotation_keeps_a_held_lock(self):
+        def postgresql(verb, *arguments):
+            return subprocess.check_output([SERVER.with_name("postgresql"), verb, self.place / "pg", *arguments],
+                                           text=True)
+
+        address = postgresql("start", "0").split("@")[-1].strip()
+        self.addCleanup(postgresql, "stop")
+        postgresql("sql", "-c", "CREATE ROLE guarded; GRANT guarded TO app; ALTER ROLE app PASSWORD 'old'")
+        names = {}
+        exec(recipe("Rotate a password").replace("db.example.com/app", address).replace("/run/app", str(self.place)),
+             names)
+        names["set_password"]("old")
+        with names["locks"] as locks, locks.lock("x", timeout=300) as lock:
+            postgresql("sql", "-c", r"ALTER ROLE app PASSWORD 'n:e\w'")
+            names["set_password"](r"n:e\w")
+            postgresql("sql", "-c", "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'")
+            lock.store_value("still held")
+        with self.assertRaisesRegex(dexlock.Error, "password") as caught:
+            self.client("postgresql://app:secret@" + address).lock("x", wait=0).acquire()
+        self.assertNotIn("secret", str(caught.exception))
