@@ -1,5 +1,5 @@
 // What a package is and how it is to be treated, as its file says: lines of KEY = VALUE.
-// docs/failover.md explains each key.
+// docs/reference/failover.md explains each key.
 //
 // Invariants:  settings that exist keep the promise: a stop fits between the end of the lease and
 //              the moment at which others may start.

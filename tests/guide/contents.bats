@@ -56,6 +56,13 @@ guide_shows() {
   }
 }
 
+@test "the page of time limits agrees with the constants in the source" {
+  "$BATS_TEST_DIRNAME/time-limits"
+  sed 's/Its next write test | /&1/' "$TOP/docs/reference/time-limits.md" >wrong.md
+  run -1 "$BATS_TEST_DIRNAME/time-limits" wrong.md
+  [[ $output == kLiveWriteInterval* ]]
+}
+
 @test "the site builds, its links lead somewhere, and it loads nothing from other hosts" {
   python3 -c 'import mkdocs' 2>/dev/null || skip "mkdocs is not installed: packaging/install-packages test"
   "$TOP/packaging/site" site

@@ -1,21 +1,5 @@
-// What a package's supervisor and its guard say to each other over a SOCK_SEQPACKET socket: a
-// message is a list of words, each ended by a zero byte. The first says what it is.
-//
-// Supervisor to guard                   Guard to supervisor
-//   hello VERSION                         hello VERSION MARK GROUP BUSY PID lease...  (BUSY: is
-//                                           stopping the package on its own)
-//   lease TIMEOUT STOP NAME WHO WATCHDOG  granted lease...
-//   will stop|fence step... (1)           waiting TEXT
-//   seek | withdraw | release             refused CODE TEXT
-//   run ID look|start|stop step...        released
-//   abort (what runs)                     term NANOSECONDS  (the lease counts from there: boot
-//   clock) kill ID (all of the package)          ran ID (TIMED-OUT STATUS OUTPUT)... alive lost
-//   TEXT end                                   will DONE TEXT  (of a loss: the package is stopped,
-//   or not)
-//
-// (1) The steps of a stop; with "fence" the last one fences this host. Of a look all steps are run,
-// of a start or stop those up to the first that fails; a start only under the lease. A step is
-// LABEL LIMIT-MS W word... S setting...
+// Encodes and decodes the messages between a package's supervisor and its guard. They are
+// specified under "The guard's messages" in docs/internals/guardian.md.
 //
 // Threads: pure functions.
 #pragma once

@@ -1,5 +1,5 @@
 // What one host does with a package, as a pure state machine: it is told what happened and answers
-// with what is to be done. docs/failover.md has its table.
+// with what is to be done. docs/reference/failover.md describes the states.
 //
 // Invariants:  start is asked for only with the lock, and after a look has found the package down;
 //              the lock is released only after a look or a stop has found the package down;
