@@ -56,6 +56,8 @@ def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes
     """Returns the agent, and the descriptors of its input and its output."""
     require_clock()
     program = choose_program(settings)
+    directory = None if settings is None else settings.start_directory()
+    path = os.path.abspath(program.path) if directory and os.sep in program.path else program.path
     with contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
         try:
             stdin, requests = os.pipe()
@@ -65,8 +67,8 @@ def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes
             theirs.callback(posix.close, stdout)
             ours.callback(posix.close, events)
             # A session of its own: what a terminal sends to this program must not end the locks.
-            process = subprocess.Popen([program.path, "agent"], stdin=stdin, stdout=stdout, env=program.environment,
-                                       start_new_session=True)
+            process = subprocess.Popen([path, "agent"], stdin=stdin, stdout=stdout, env=program.environment,
+                                       cwd=directory, start_new_session=True)
         except OSError as error:
             raise cannot_run(program.path, error) from error
         ours.pop_all()
@@ -119,7 +121,7 @@ class Agent:
             on_event({"event": "ended", "why": "the lock belongs to the process that this one was forked from"})
             return
         self._told[number] = on_event
-        if self.is_retired and do.startswith("acquire"):  # Another thread has just closed the client.
+        if self.is_retired and not keys.startswith(b',"lock":'):  # Another thread has just closed the client.
             self.forget(number)
             raise closed_error()
         if not self.ended:
@@ -161,7 +163,7 @@ class Agent:
     def retire(self) -> bool:
         """Makes the agent exit, unless a request is open.
 
-        An acquisition is registered before it reads `is_retired`. It is therefore refused, or the second check sees it.
+        A new request is registered before it reads `is_retired`. It is therefore refused, or the second check sees it.
         """
         if not self._told:
             self.is_retired = True

@@ -38,6 +38,9 @@ class Connection:
         """Inherited variables are left out, because they belong to this host."""
         return "DEFAULT" if self.options is None else (Connection, (self.options,))
 
+    def __deepcopy__(self, memo: object) -> Connection:
+        return self
+
     def require_open(self) -> None:
         if self.is_closed:
             raise closed_error()

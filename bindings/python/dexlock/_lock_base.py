@@ -19,6 +19,7 @@ from ._errors import Busy, Deadlock, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Predecessor, Wanted
 from ._owners import Owner, is_any_held, is_held_by_waiter
+from ._settings import OMITTED
 from ._turns import Turns
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ class LockBase(Connected):
                  once: Optional[str] = None, waiting_max: Optional[int] = None, replace: bool = False,
                  replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], object]] = None,
                  order: Optional[int] = None, latest: bool = False, reservation_key: Optional[str] = None,
-                 record_outcome: bool = False, client: Optional[Client] = None) -> None:
+                 record_outcome: bool = False, client: Client = OMITTED) -> None:
         """Times are in seconds.
 
         wait           How long to wait for the lock. 0 does not wait for a live holder. None waits indefinitely.
@@ -77,7 +78,7 @@ class LockBase(Connected):
         """
         if isinstance(client, Connected):
             self._connection = client._connection
-        elif client is not None:
+        elif client is not OMITTED:
             raise TypeError("client must be a dexlock.Client, not %s" % type(client).__name__)
         self.name = name
         self.wait = wait

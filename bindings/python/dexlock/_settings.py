@@ -6,6 +6,7 @@ import os
 from typing import Any, Dict, FrozenSet, Mapping, Optional, Tuple
 
 from ._errors import Error
+from ._handlers import reraise_if_from_handler
 
 SELECTING = {"DEXLOCK_SERVERS": "servers", "DEXLOCK_CONF": "config_dir", "DEXLOCK_LOCAL": "local"}
 _REFUSED_IN_ENV = {
@@ -38,11 +39,26 @@ class Settings(FrozenSet[Tuple[str, str]]):
         inherited = {name: value for name, value in current_environment().items()
                      if name.startswith(_KEPT) and name not in SELECTING and name != "DEXLOCK_AS"
                      and _aws_group(name) not in replaced}
-        return Settings({**inherited, **dict(self)}.items())
+        return Settings({**inherited, **dict(self), "PWD": _working_directory()}.items())
 
     def environment(self) -> Dict[str, str]:
         others = {name: value for name, value in current_environment().items() if not name.startswith(_KEPT)}
         return {**others, **dict(self)}
+
+    def start_directory(self) -> Optional[str]:
+        """Returns the directory that the agent must change to, so that relative paths keep their meaning."""
+        directory = dict(self)["PWD"]
+        if directory == _working_directory():
+            return None
+        return directory if os.path.isdir(directory + "/.") else "/"
+
+
+def _working_directory() -> str:
+    try:
+        return os.getcwd()
+    except OSError:  # The directory has been removed.
+        reraise_if_from_handler()
+        return "/"
 
 
 def current_environment() -> Dict[str, str]:

@@ -1,6 +1,7 @@
 """A Client names its servers, keeps its locks apart from other clients' locks, and leaves no agent behind."""
 
 import asyncio
+import copy
 import gc
 import os
 import pathlib
@@ -64,7 +65,8 @@ class ClientTest(PlaceTest):
                     dexlock.Client(**options)
                 self.assertEqual("bad_config", caught.exception.code)
                 self.assertNotIn("secret", str(caught.exception))
-        self.assertRaises(TypeError, dexlock.Lock, "x", client=url)
+        for client in url, None:
+            self.assertRaises(TypeError, dexlock.Lock, "x", client=client)
         (self.place / "empty").mkdir()
         with self.assertRaisesRegex(dexlock.Error, "lock_servers"):
             self.client(config_dir=self.place / "empty").lock("x").acquire()
@@ -77,6 +79,7 @@ class ClientTest(PlaceTest):
             os.chdir("/")
             for client in clients:
                 self.assertFalse(client.lock("x").acquire(blocking=False))
+                self.assertTrue(self.place.samefile(agent_of(client) / "cwd"))
             with self.local().lock("x", wait=0):
                 pass
 
@@ -84,6 +87,7 @@ class ClientTest(PlaceTest):
         os.environ.update(PGUSER="first", AWS_SESSION_TOKEN="inherited", AWS_REGION="here")
         client = self.local(env={"PGPASSWORD": "secret", "AWS_ACCESS_KEY_ID": "own"})
         os.environ.update(PGUSER="later", PGDATABASE="later")
+        self.assertEqual(agent_of(client), agent_of(copy.deepcopy(client)))
         before = dict(os.environ)
         with client.lock("x") as lock:
             variables = (agent_of(client) / "environ").read_text().split("\0")
@@ -164,6 +168,7 @@ class ClientTest(PlaceTest):
         agent = locks._connection.agent()
         with mock.patch.object(locks._connection, "agent", lambda: locks.close() or agent):
             self.assertRaisesRegex(dexlock.Error, "closed", locks.lock("x").acquire)
+            self.assertRaisesRegex(dexlock.Error, "closed", locks.reserve, "x", "key")
 
     def test_equal_clients_share_an_agent_that_exits_when_they_are_gone(self):
         descriptors = len(os.listdir("/proc/self/fd"))
