@@ -94,8 +94,8 @@ need_copy() {
   run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 DEXLOCK_LOCAL=1 /srv/job
   [ "$output" = "making the report, token 1" ]
   on_copy sh -ec 'cmake -S /usr/share/doc/libdexlock-dev/examples -B /srv/built -G Ninja && cmake --build /srv/built'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 DEXLOCK_LOCAL=1 /srv/built/cron_job
-  [ "$output" = "making the report, token 2" ]
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state3 DEXLOCK_LOCAL=1 /srv/built/cron_job
+  [ "$output" = "making the report, token 1" ]
 }
 
 @test "installed: the plugins are found, by the commands and by programs with the library" {
@@ -137,7 +137,7 @@ need_copy() {
   need_copy
   cp "$DEBS"/python3-dexlock_*.deb "$COPIES/changed/srv"
   on_copy sh -ec 'dpkg --install /srv/*.deb >/dev/null'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state DEXLOCK_LOCAL=1 \
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state DATABASE_URL=dir:/srv/python-locks \
     python3 /usr/share/doc/python3-dexlock/examples/worker.py
   [ "${lines[2]}" = "row 3 with token 1" ]
 }

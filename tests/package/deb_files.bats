@@ -7,6 +7,9 @@ bats_require_minimum_version 1.5.0
   cd "$BATS_TEST_TMPDIR"
   cmake --install "${DEXLOCK_BIN%/bin}" --prefix "$PWD/usr" >/dev/null
   [ -x usr/bin/dex-lock ]
+  # lintian rejects Git's files, and the builder's own configuration may contain passwords.
+  run -0 find usr/share/doc -name '.git*' -o -path '*/dex-lock/conf/*' ! -name '*.sample'
+  [ -z "$output" ]
   while read -r pattern _; do
     # shellcheck disable=SC2086  # The shell expands the pattern.
     if [[ $pattern == usr/* ]]; then rm -rf $pattern; fi
