@@ -36,6 +36,11 @@ if(DEXLOCK_SANITIZE)
   target_link_options(dexlock PUBLIC -fsanitize=${DEXLOCK_SANITIZE})
 endif()
 if(NOT PROJECT_IS_TOP_LEVEL)
+  foreach(plugin ${DEXLOCK_PLUGIN_TARGETS})
+    add_dependencies(dexlock ${plugin})
+  endforeach()
+  # CMake adds a link directory to a program's run path, and removes it again when it installs the program.
+  target_link_directories(dexlock PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/lib/dex-lock>)
   return()
 endif()
 

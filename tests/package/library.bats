@@ -4,6 +4,8 @@ bats_require_minimum_version 1.5.0
 # bats file_tags=long
 load ../lib/place.bash
 load ../lib/consumer.bash
+load ../lib/guest.bash
+load ../lib/postgresql.bash
 
 # Built beside the build that is tested, and with its flags: ccache has all objects.
 setup_file() {
@@ -18,9 +20,11 @@ setup_file() {
     cmake --install "$build/$part" --prefix "$BATS_FILE_TMPDIR/first"
   done
   mv "$BATS_FILE_TMPDIR/first" "$INSTALLED"
+  postgresql_setup_file
 }
 
 teardown_file() {
+  postgresql_teardown_file
   rm -rf "${DEXLOCK_BIN%/bin}-shared"
 }
 
@@ -56,7 +60,7 @@ teardown() {
   done
 }
 
-# The project has a mind of its own: an earlier standard, a unity build, its fmt, warnings that are errors.
+# The project has a mind of its own: an earlier standard, a unity build, its fmt and Asio, warnings that are errors.
 configure_project_with_git_copy() {
   mkdir repository
   tar -C "$TOP" --exclude=./.git --exclude=./build -cf - . | tar -C repository -xf -
@@ -66,27 +70,38 @@ configure_project_with_git_copy() {
   echo 'find_package(fmt REQUIRED)' >own.cmake
   cmake -S "$EXAMPLES" -B built -G Ninja -DDEXLOCK_GIT="file://$PLACE/repository" \
     -DCMAKE_PROJECT_dex-lock-examples_INCLUDE="$PLACE/own.cmake" -DCMAKE_CXX_STANDARD=20 -DCMAKE_UNITY_BUILD=ON \
-    -DCMAKE_CXX_FLAGS="-O0 -Wall -Wextra -Wpedantic -Wconversion -Werror"
+    -DCMAKE_CXX_FLAGS="-O0 -Wall -Wextra -Wpedantic -Wconversion -Werror -DBOOST_ASIO_DISABLE_THREADS"
 }
 
-@test "a project that has it from git gets the library, and keeps its own settings" {
+@test "a project that has it from git gets the library and its plugins, and keeps its own settings" {
   configure_project_with_git_copy
   run -1 grep -E '^(DEXLOCK_[^G]|BUILD_|CCACHE|CLI11|CMAKE_INSTALL_[A-Z]+DIR|CMAKE_BUILD_TYPE:[A-Z]+=.)' built/CMakeCache.txt
   [ ! -e built/compile_commands.json ]
   run -0 ninja -C built -t inputs all
   [[ $output == *libdexlock.a* ]]
-  run -1 grep -E '/(apps|tests)/|dexlock_(cli|server|sim)\.|plugin' <<<"$output"
+  run -1 grep -E '/(apps|tests)/|dexlock_(cli|server|sim)\.' <<<"$output"
+  ninja -C built -t commands cron_job >steps
+  for store in etcd kubernetes postgresql s3; do
+    grep -q -- "-o [^ ]*/lib/dex-lock/libdexlock_$store-" steps
+  done
 }
 
 # This compiles the whole library a second time.
-@test "a project that has it from git links and runs" {
+@test "a project that has it from git takes locks, also through a plugin" {
   configure_project_with_git_copy
   cmake --build built --parallel 2 --target cron_job
   DEXLOCK_LOCAL=1 run -0 built/cron_job
   [ "$output" = "making the report, token 1" ]
+  has_private_names built/_deps/dexlock-build/{packaging/library/libdexlock.a,lib/dex-lock/*.so}
   unanswered tls
   run -1 built/cron_job
   [[ $output == *"cannot be reached"* ]]
-  export LD_LIBRARY_PATH=${DEXLOCK_BIN%/bin}/lib/dex-lock # for the plugins
-  finds_plugins "$LD_LIBRARY_PATH" built/cron_job
+  finds_plugins built built/cron_job
+  rm -r conf
+  postgresql_setup
+  configured "$URL"
+  on_new_host run -0 built/cron_job
+  [[ $output == "making the report, token "* ]]
+  on_new_host run -0 dex-lock history nightly-report
+  [[ $output == *cron_job* ]]
 }

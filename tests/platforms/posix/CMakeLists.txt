@@ -42,7 +42,7 @@ posix_test(port ${tests}/verify-port ${top}/bin/dex-lock)
 file(GLOB files RELATIVE ${tests} CONFIGURE_DEPENDS ${tests}/cli/*.bats ${tests}/cli/*/*.bats ${tests}/stores/*/*.bats
      ${tests}/released/*.bats)
 # These files test features of Linux, or programs other than dex-lock.
-list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|library|library_warnings|examples|manual|completion|plugins|rivals)[.]")
+list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|library[a-z_]*|examples|manual|completion|plugins|rivals)[.]")
 foreach(file ${files})
   string(REGEX REPLACE "^.*/([^/]*)/([^/]*)[.]bats$" "\\1.\\2" name /${file})
   set(allowed)

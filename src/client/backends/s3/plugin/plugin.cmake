@@ -1,1 +1,3 @@
-dexlock_store_adapter(s3 dexlock_http)
+if(NLOHMANN_JSON_INCLUDE)
+  dexlock_store_adapter(s3 dexlock_http)
+endif()
