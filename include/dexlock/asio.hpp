@@ -1,6 +1,6 @@
 // Leases as asynchronous operations of Boost.Asio, with any completion token:
 //
-//   auto lease = co_await dexlock::asio::acquire(options, boost::asio::use_awaitable);
+//   auto lease = co_await dexlock::asio::acquire(client, options, boost::asio::use_awaitable);
 //
 // The one header of the library that needs more than the standard library: include it only if the
 // program has Boost.Asio. The operation keeps the executor's context at work until it completes;
@@ -20,6 +20,7 @@
 #include <stop_token>
 #include <utility>
 
+#include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
 
 namespace dexlock::asio {
@@ -52,27 +53,50 @@ Executor executor_of(const std::shared_ptr<Pending<Handler>>& pending) {
   };
 }
 
-}  // namespace detail
-
-// Completes with Result<std::unique_ptr<Lease>>, as Lease::acquire() returns it. When cancelled, of
-// whatever kind, with outcome_unknown: it does not hold the lock.
-template <class Token>
-auto acquire(LeaseOptions options, Token&& token) {
+// `start` receives the last three arguments of async_acquire().
+template <class Token, class Start>
+auto acquire_with(Start start, Token&& token) {
   using Outcome = Result<std::unique_ptr<Lease>>;
   return boost::asio::async_initiate<Token, void(Outcome)>(
-      [](auto handler, LeaseOptions wanted) {
-        auto pending = std::make_shared<detail::Pending<decltype(handler)>>(std::move(handler));
+      [](auto handler, Start request) {
+        auto pending = std::make_shared<Pending<decltype(handler)>>(std::move(handler));
         std::stop_source stop;
         if (auto slot = boost::asio::get_associated_cancellation_slot(pending->handler);
             slot.is_connected()) {
           slot.assign([stop](boost::asio::cancellation_type) mutable { stop.request_stop(); });
         }
-        Lease::async_acquire(
-            std::move(wanted), detail::executor_of(pending),
+        std::move(request)(
+            executor_of(pending),
             [pending](Outcome outcome) { pending->complete(std::move(outcome)); },
             stop.get_token());
       },
-      token, std::move(options));
+      token, std::move(start));
+}
+
+}  // namespace detail
+
+// Completes with the result of Client::acquire(). If a cancellation of any type ends the wait, the
+// error is outcome_unknown, and the lock is not held. The operation keeps a copy of `client`.
+template <class Token>
+auto acquire(const Client& client, LeaseOptions options, JobOptions job, Token&& token) {
+  return detail::acquire_with(
+      [client, options = std::move(options), job = std::move(job)](
+          Executor executor, Lease::Acquired done, std::stop_token stop) {
+        client.async_acquire(options, job, std::move(executor), std::move(done), std::move(stop));
+      },
+      std::forward<Token>(token));
+}
+
+template <class Token>
+auto acquire(const Client& client, LeaseOptions options, Token&& token) {
+  return acquire(client, std::move(options), JobOptions(), std::forward<Token>(token));
+}
+
+// Uses the servers that the environment selects, as Lease::acquire() does.
+template <class Token>
+auto acquire(LeaseOptions options, Token&& token) {
+  return detail::acquire_with(std::bind_front(&Lease::async_acquire, std::move(options)),
+                              std::forward<Token>(token));
 }
 
 // Completes with Result<void>, as Lease::release() returns it. It cannot be cancelled: it is over

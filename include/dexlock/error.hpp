@@ -8,6 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "dexlock/api.hpp"
+
 namespace dexlock {
 
 enum class Errc {

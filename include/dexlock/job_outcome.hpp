@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "dexlock/api.hpp"
+
 namespace dexlock {
 
 struct JobOutcome {

@@ -10,6 +10,8 @@
 
 #include <cstdint>
 
+#include "dexlock/api.hpp"
+
 namespace dexlock {
 
 struct Sharing {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "os/platform/library_installations.hpp"
 #include "os/platform/machine.hpp"
 
 namespace dexlock {
@@ -16,6 +17,7 @@ namespace {
 // Null: dlerror() says why.
 void* opened(const char* file) {
   constexpr int kHow = RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE;
+  const auto search_path = library_search_path();  // A later call would clear dlerror().
   // Where LD_LIBRARY_PATH says, and the run path, which programs with a static libdexlock have.
   if (void* const found = ::dlopen(file, kHow)) {
     return found;
@@ -32,6 +34,13 @@ void* opened(const char* file) {
   for (const auto& from : places) {
     // Of a program dladdr() tells the name it was called by: never from the working directory.
     const auto place = program / from / file;
+    if (place.is_absolute() && std::filesystem::exists(place, error)) {
+      return ::dlopen(place.c_str(), kHow);
+    }
+  }
+  // A sanitizer intercepts dlopen(), which then ignores the program's run path.
+  for (const auto& directory : search_path) {
+    const auto place = directory / file;
     if (place.is_absolute() && std::filesystem::exists(place, error)) {
       return ::dlopen(place.c_str(), kHow);
     }

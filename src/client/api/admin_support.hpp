@@ -4,6 +4,7 @@
 // Threads: any. These calls read the configuration, and contact no server.
 #pragma once
 
+#include "client/backends/capabilities.hpp"
 #include "dexlock/error.hpp"
 
 namespace dexlock {
@@ -12,6 +13,8 @@ struct MigrationOptions;
 
 // Fails as change_database() would if the lock server is not PostgreSQL.
 [[nodiscard]] Result<void> check_database_support();
+// Returns what declare_restored() does on the configured lock servers.
+[[nodiscard]] Result<Restore> configured_restore_method();
 // Returns true if the old servers of this migration support `migrate --all`.
 [[nodiscard]] bool can_migrate_all(const MigrationOptions& options);
 

@@ -91,6 +91,11 @@ Result<void> declare_restored(std::uint64_t above) {
   return declare_restored(runtime, context, above);
 }
 
+Result<Restore> configured_restore_method() {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  return context.config.servers.front().capabilities.restore;
+}
+
 Result<void> check_database_support() {
   TRY_ASSIGN(const auto context, ClientContext::load());
   return check_failover_settings(context.config);

@@ -1,5 +1,5 @@
-// Asynchronous forms of the calls that the public API offers only as blocking ones. `dex-lock run`
-// and the agent use them, so that no thread exists only to wait.
+// Asynchronous calls with more options than those of Client, such as limits that grow. `dex-lock
+// run` and the agent use them, so that no thread exists only to wait.
 //
 // Threads: any. `done` is passed to `executor` once. A lease must exist until then, and must have
 //          come from this library.
@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/api/default_client.hpp"
 #include "client/ops/reserve_rules.hpp"
 #include "client/ops/time_limit.hpp"
 #include "dexlock/lease.hpp"
@@ -38,20 +39,24 @@ void async_answer_wanted(Lease& lease, std::string text, TimeLimit limit, Execut
 
 void async_reserve(ReserveOptions options, Executor executor,
                    std::function<void(Result<LockReservation>)> done, std::stop_token stop,
-                   ReserveRules rules = {});
+                   ReserveRules rules = {}, const Client& client = default_client());
 // A stopped wait also ends with outcome_unknown. This returns true only after an unconfirmed write.
 [[nodiscard]] bool may_have_reserved(const Error& error);
 // Without a key, this ends all reservations. It reports those that it has ended.
 void async_unreserve(const std::string& name, const std::optional<std::string>& key,
                      Executor executor,
-                     std::function<void(Result<std::vector<LockReservation>>)> done);
+                     std::function<void(Result<std::vector<LockReservation>>)> done,
+                     const Client& client = default_client());
 
 // Unlike their blocking forms, these connect the process as Client::connect() does.
 void async_read_value(const std::string& name, TimeLimit limit, Executor executor,
-                      std::function<void(Result<std::optional<StoredValue>>)> done);
+                      std::function<void(Result<std::optional<StoredValue>>)> done,
+                      const Client& client = default_client());
 void async_list_reservations(const std::string& name, TimeLimit limit, Executor executor,
-                             std::function<void(Result<std::vector<LockReservation>>)> done);
+                             std::function<void(Result<std::vector<LockReservation>>)> done,
+                             const Client& client = default_client());
 void async_last_job(const std::string& name, TimeLimit limit, Executor executor,
-                    std::function<void(Result<std::optional<LastJob>>)> done);
+                    std::function<void(Result<std::optional<LastJob>>)> done,
+                    const Client& client = default_client());
 
 }  // namespace dexlock

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/client_state.hpp"
+#include "client/api/library_warnings.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/blocking_engine.hpp"
@@ -18,13 +20,20 @@ struct CallEngine::Resources {
   std::optional<KeeperPool> pool;
 };
 
-Result<ClientContext> context_for_lock(const std::string& name) {
-  const auto parsed = LockName::parse(name);
-  return parsed ? ClientContext::load_for(name) : std::unexpected(parsed.error());
+Result<ClientContext> context_for_lock(const std::string& name, const Client& client, bool warns) {
+  TRY(LockName::parse(name));
+  TRY_ASSIGN(const auto fixed, ClientState::settings_of(client));
+  TRY_ASSIGN(auto context, fixed ? Result<ClientContext>(fixed->client) : ClientContext::load());
+  TRY(context.admit(name));
+  if (warns && !fixed) {
+    warn_application(context);
+  }
+  return context;
 }
 
-Result<CallEngine> CallEngine::open(const std::string& name, const Options& options) {
-  TRY_ASSIGN(auto context, context_for_lock(name));
+Result<CallEngine> CallEngine::open(const std::string& name, const Options& options,
+                                    const Client& client) {
+  TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/false));
   return CallEngine(std::move(context), name, options);
 }
 

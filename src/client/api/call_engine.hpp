@@ -8,14 +8,17 @@
 #include <optional>
 #include <string>
 
+#include "client/api/default_client.hpp"
 #include "client/engine/engine_handle.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "dexlock/one_shot.hpp"
 
 namespace dexlock {
 
-// Checks the name of a lock, and loads the configuration for it.
-[[nodiscard]] Result<ClientContext> context_for_lock(const std::string& name);
+// Checks the name of a lock, and returns the client's configuration for it. With `warns`, the
+// default client also prints the warnings of library_warnings.hpp.
+[[nodiscard]] Result<ClientContext> context_for_lock(const std::string& name, const Client& client,
+                                                     bool warns);
 
 class CallEngine {
  public:
@@ -25,7 +28,8 @@ class CallEngine {
     Remarks* remarks = nullptr;            // It receives warnings, and notes about the servers.
   };
 
-  [[nodiscard]] static Result<CallEngine> open(const std::string& name, const Options& options);
+  [[nodiscard]] static Result<CallEngine> open(const std::string& name, const Options& options,
+                                               const Client& client = default_client());
   CallEngine(ClientContext context, std::string name, const Options& options);
   CallEngine(CallEngine&&) noexcept = default;
   CallEngine& operator=(CallEngine&&) = delete;

@@ -3,14 +3,15 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/api/library_warnings.hpp"
+#include "client/api/async_calls.hpp"
+#include "client/api/call_engine.hpp"
 #include "client/api/shared_engine.hpp"
+#include "client/api/shared_source.hpp"
 #include "client/config/client_context.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/engine/record_reader.hpp"
 #include "client/ops/stored_value.hpp"
 #include "os/mutex.hpp"
-#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {
@@ -113,21 +114,45 @@ class Observation final : public Election, private Engine::User {
 
 }  // namespace
 
-Result<std::unique_ptr<Lease>> Election::campaign(LeaseOptions options, std::string value,
-                                                  std::stop_token stop) {
+Result<std::unique_ptr<Lease>> Client::campaign(LeaseOptions options, std::string value,
+                                                std::stop_token stop) const {
   TRY(check_value(value));
   const milliseconds limit = options.timeout;  // then it is lost anyway
   options.sharing = {};
-  TRY_ASSIGN(auto lease, Lease::acquire(std::move(options), std::move(stop)));
+  TRY_ASSIGN(auto lease, acquire(std::move(options), {}, std::move(stop)));
   TRY(lease->set_value(std::move(value), limit));
   return lease;
 }
 
-Result<std::unique_ptr<Election>> Election::observe(std::string name, OnChange on_change) {
-  TRY_ASSIGN(const auto parsed, LockName::parse(name));
-  TRY_ASSIGN(auto context, ClientContext::load_for(parsed.text()));
-  warn_application(context);
-  return std::make_unique<Observation>(context, parsed.text(), std::move(on_change));
+Result<std::unique_ptr<Election>> Client::observe(std::string name,
+                                                  Election::OnChange on_change) const {
+  TRY_ASSIGN(const auto context, context_for_lock(name, *this, /*warns=*/true));
+  return std::make_unique<Observation>(context, std::move(name), std::move(on_change));
+}
+
+void Client::async_campaign(LeaseOptions options, std::string value, Executor executor,
+                            Lease::Acquired done, std::stop_token stop) const {
+  using Leadership = std::unique_ptr<Lease>;
+  const auto report = through<Leadership>(std::move(executor), std::move(done));
+  if (const auto fits = check_value(value); !fits) {
+    report(std::unexpected(fits.error()));
+    return;
+  }
+  const Executor directly = [](const std::function<void()>& call) { call(); };
+  auto publish = [report, directly, value = std::move(value),
+                  limit = options.timeout](Result<Leadership> acquired) {
+    if (!acquired) {
+      report(std::move(acquired));
+      return;
+    }
+    const auto lease = std::make_shared<Leadership>(std::move(*acquired));
+    async_set_value(**lease, value, limit, directly, [lease, report](const Result<void>& stored) {
+      Leadership held = std::move(*lease);
+      report(stored ? Result<Leadership>(std::move(held)) : std::unexpected(stored.error()));
+    });
+  };
+  options.sharing = {};
+  async_acquire(std::move(options), directly, std::move(publish), std::move(stop));
 }
 
 }  // namespace dexlock

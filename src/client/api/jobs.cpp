@@ -12,7 +12,6 @@
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
-#include "client/api/library_warnings.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
@@ -80,9 +79,8 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
 }
 
 // Uses the connections of the process if it has any.
-Result<Record> read_record(const std::string& name, milliseconds limit) {
-  TRY_ASSIGN(auto context, context_for_lock(name));
-  warn_application(context);
+Result<Record> read_record(const std::string& name, milliseconds limit, const Client& client) {
+  TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/true));
   if (const auto shared = SharedEngine::of(context, false); shared && !shared->in_callback()) {
     if (auto record = read_over(shared, name, limit)) {
       return std::move(*record);
@@ -98,8 +96,9 @@ Result<Record> read_record(const std::string& name, milliseconds limit) {
       });
 }
 
-Result<void> change_record(const std::string& name, RecordChange change) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+Result<void> change_record(const std::string& name, RecordChange change,
+                           const Client& client = default_client()) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
   TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = std::move(change), .opens = true}));
   TRY(changed(outcome));
   return {};
@@ -128,24 +127,26 @@ bool has_answer(const Record& record) { return record.plea && !record.plea->answ
 
 }  // namespace
 
-Result<std::optional<StoredValue>> read_value(const std::string& name, milliseconds limit) {
-  TRY_ASSIGN(const auto record, read_record(name, limit));
+Result<std::optional<StoredValue>> Client::read_value(const std::string& name,
+                                                      milliseconds limit) const {
+  TRY_ASSIGN(const auto record, read_record(name, limit, *this));
   return current_value(name, record);
 }
 
-Result<std::optional<LastJob>> last_job(const std::string& name, milliseconds limit) {
-  TRY_ASSIGN(const auto record, read_record(name, limit));
+Result<std::optional<LastJob>> Client::last_job(const std::string& name, milliseconds limit) const {
+  TRY_ASSIGN(const auto record, read_record(name, limit, *this));
   return current_last_job(name, record);
 }
 
-Result<std::vector<LockReservation>> list_reservations(const std::string& name,
-                                                       milliseconds limit) {
-  TRY_ASSIGN(const auto record, read_record(name, limit));
+Result<std::vector<LockReservation>> Client::list_reservations(const std::string& name,
+                                                               milliseconds limit) const {
+  TRY_ASSIGN(const auto record, read_record(name, limit, *this));
   return current_reservations(name, record);
 }
 
-Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {
-  TRY_ASSIGN(const auto record, read_record(name, limit));
+Result<JobList> Client::list_jobs(const std::string& name, const std::string& key,
+                                  milliseconds limit) const {
+  TRY_ASSIGN(const auto record, read_record(name, limit, *this));
   TRY(check_state_is_here(name, record));
   JobList jobs;
   for (const DoneJob& job : record.done) {
@@ -166,10 +167,11 @@ Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds lim
   return std::move(jobs.latest);
 }
 
-Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key) {
+static Result<ForgottenJobs> reset_jobs_of(const Client& client, const std::string& name,
+                                           const std::string& key) {
   // A change may be tried again after it has taken effect, so the largest effect counts.
   const auto removed = std::make_shared<ForgottenJobs>();
-  const auto forgotten = change_record(name, [=](const Record& base, const ReleaseSpec& as) {
+  const auto forget = [=](const Record& base, const ReleaseSpec& as) {
     const auto keys = [](const Record& one) { return one.done.size() + older_keys(one).size(); };
     Change change = forget_done(base, key, as.op, as.now);
     if (change.next) {
@@ -179,14 +181,19 @@ Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key
       }
     }
     return change;
-  });
+  };
+  const auto forgotten = change_record(name, forget, client);
   const bool was_never_used = !forgotten && forgotten.error().code == Errc::lease_lost;
   TRY(was_never_used ? Result<void>() : forgotten);
   return *removed;
 }
 
-Result<void> forget_jobs(const std::string& name, const std::string& key) {
-  TRY(reset_jobs(name, key));
+Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key) {
+  return reset_jobs_of(default_client(), name, key);
+}
+
+Result<void> Client::forget_jobs(const std::string& name, const std::string& key) const {
+  TRY(reset_jobs_of(*this, name, key));
   return {};
 }
 
@@ -255,10 +262,10 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
   return stored;
 }
 
-Result<AskOutcome> ask_holder(const std::string& name, const std::string& message,
-                              milliseconds limit) {
+Result<AskOutcome> Client::ask_holder(const std::string& name, const std::string& message,
+                                      milliseconds limit) const {
   TRY(check_line("the message", message));
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}, *this));
   const auto change = [message, who = who_text(who_here(::getpid(), "ask"))](
                           const Record& base, const ReleaseSpec& as) {
     return make_plea(base, {.op = as.op, .who = who, .message = message}, as.epoch);

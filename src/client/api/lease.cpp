@@ -58,30 +58,31 @@ Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   return {};
 }
 
-Result<LeaseSource> source_for_one(const LeaseOptions& options, const JobOptions& job) {
+Result<LeaseSource> source_for_one(const LeaseOptions& options, const JobOptions& job,
+                                   const Client& client) {
   TRY(LockName::parse(options.name));
   TRY(check_lease_options(options));
   TRY(check_job(options, job));
-  return shared_source(&options.name);
+  return shared_source(&options.name, client);
 }
 
 Result<LeaseSource> source_for_any(const LeaseOptions& options,
-                                   const std::vector<std::string>& names) {
+                                   const std::vector<std::string>& names, const Client& client) {
   if (names.empty()) {
     return fail(Errc::bad_argument, "no lock name was given");
   }
   TRY(check_names(names));
   TRY(check_lease_options(options));
-  return shared_source();
+  return shared_source(nullptr, client);
 }
 
 Result<LeaseSource> source_for_all(const LeaseOptions& options,
-                                   const std::vector<std::string>& names) {
+                                   const std::vector<std::string>& names, const Client& client) {
   if (options.fences) {
     return fail(Errc::bad_argument,
                 "the option fences (--fence-previous) cannot be used with several locks");
   }
-  return source_for_any(options, names);
+  return source_for_any(options, names, client);
 }
 
 std::vector<std::string> with_name(std::vector<std::string> names, const std::string& name) {
@@ -91,60 +92,61 @@ std::vector<std::string> with_name(std::vector<std::string> names, const std::st
 
 }  // namespace
 
-LeaseResult Lease::acquire(LeaseOptions options, std::stop_token stop) {
-  return acquire_job(std::move(options), {}, std::move(stop));
-}
-
-LeaseResult Lease::try_acquire(LeaseOptions options) {
+LeaseResult Client::try_acquire(LeaseOptions options, JobOptions job) const {
   options.try_once = true;
-  return acquire(std::move(options));
+  return acquire(std::move(options), std::move(job));
 }
 
-LeaseResult acquire_job(LeaseOptions lease, JobOptions job, std::stop_token stop) {
-  TRY_ASSIGN(const auto source, source_for_one(lease, job));
-  return source.acquire(std::move(lease), std::move(job), stop);
+LeaseResult Client::acquire(LeaseOptions options, JobOptions job, std::stop_token stop) const {
+  TRY_ASSIGN(const auto source, source_for_one(options, job, *this));
+  return source.acquire(std::move(options), std::move(job), stop);
 }
 
-LeaseResult Lease::acquire_all(LeaseOptions options, const std::vector<std::string>& also,
-                               std::stop_token stop) {
+LeaseResult Client::acquire_all(LeaseOptions options, const std::vector<std::string>& also,
+                                std::stop_token stop) const {
   if (also.empty()) {
-    return acquire(std::move(options), std::move(stop));
+    return acquire(std::move(options), {}, std::move(stop));
   }
   const auto names = with_name(also, options.name);
-  TRY_ASSIGN(const auto source, source_for_all(options, names));
+  TRY_ASSIGN(const auto source, source_for_all(options, names, *this));
   return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
     source.start_acquire_all(std::move(options), names, stop, std::move(done));
   });
 }
 
-LeaseResult Lease::acquire_any(LeaseOptions options, const std::vector<std::string>& names,
-                               std::stop_token stop) {
-  TRY_ASSIGN(const auto source, source_for_any(options, names));
+LeaseResult Client::acquire_any(LeaseOptions options, const std::vector<std::string>& names,
+                                std::stop_token stop) const {
+  TRY_ASSIGN(const auto source, source_for_any(options, names, *this));
   return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
     source.start_acquire_any(std::move(options), names, stop, std::move(done));
   });
 }
 
-void Lease::async_acquire(LeaseOptions options, Executor executor, Acquired done,
-                          std::stop_token stop) {
-  async_acquire_job(std::move(options), {}, std::move(executor), std::move(done), std::move(stop));
+void Client::async_acquire(LeaseOptions options, Executor executor, Lease::Acquired done,
+                           std::stop_token stop) const {
+  async_acquire(std::move(options), {}, std::move(executor), std::move(done), std::move(stop));
 }
 
-void async_acquire_job(LeaseOptions options, JobOptions job, Executor executor,
-                       Lease::Acquired done, std::stop_token stop) {
+void Client::async_acquire(LeaseOptions options, JobOptions job, Executor executor,
+                           Lease::Acquired done, std::stop_token stop) const {
   auto report = through<LeasePointer>(std::move(executor), std::move(done));
-  if (const auto source = source_for_one(options, job)) {
+  if (const auto source = source_for_one(options, job, *this)) {
     source->start_acquire(std::move(options), std::move(job), stop, std::move(report));
   } else {
     report(std::unexpected(source.error()));
   }
 }
 
-void async_acquire_all(LeaseOptions options, const std::vector<std::string>& also,
-                       Executor executor, Lease::Acquired done, std::stop_token stop) {
+void Client::async_acquire_all(LeaseOptions options, const std::vector<std::string>& also,
+                               Executor executor, Lease::Acquired done,
+                               std::stop_token stop) const {
+  if (also.empty()) {
+    async_acquire(std::move(options), std::move(executor), std::move(done), std::move(stop));
+    return;
+  }
   auto report = through<LeasePointer>(std::move(executor), std::move(done));
   auto names = with_name(also, options.name);
-  if (const auto source = source_for_all(options, names)) {
+  if (const auto source = source_for_all(options, names, *this)) {
     source->start_acquire_all(std::move(options), std::move(names), std::move(stop),
                               std::move(report));
   } else {
@@ -152,10 +154,11 @@ void async_acquire_all(LeaseOptions options, const std::vector<std::string>& als
   }
 }
 
-void async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,
-                       Executor executor, Lease::Acquired done, std::stop_token stop) {
+void Client::async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,
+                               Executor executor, Lease::Acquired done,
+                               std::stop_token stop) const {
   auto report = through<LeasePointer>(std::move(executor), std::move(done));
-  if (const auto source = source_for_any(options, names)) {
+  if (const auto source = source_for_any(options, names, *this)) {
     source->start_acquire_any(std::move(options), names, std::move(stop), std::move(report));
   } else {
     report(std::unexpected(source.error()));

@@ -41,11 +41,13 @@ bool warn_of_ignored_installation(const ClientContext& context, const ConfigPlac
 void set_library_user(LibraryUser user) noexcept { library_user = user; }
 
 void warn_application(const ClientContext& context) {
-  if (library_user == LibraryUser::command) {
-    return;
+  if (library_user != LibraryUser::command) {
+    warn_application(context, standard_config_places());
   }
-  const ConfigPlaces places = standard_config_places();
-  if (places.local || places.explicit_dir ||
+}
+
+void warn_application(const ClientContext& context, const ConfigPlaces& places) {
+  if (places.of_client || places.local || places.explicit_dir ||
       (library_user == LibraryUser::application && warn_of_ignored_installation(context, places))) {
     return;
   }
@@ -56,7 +58,8 @@ void warn_application(const ClientContext& context) {
     warn_once(
         "warning: no lock servers are configured, so this program's locks are local | other hosts, "
         "containers and users can hold the same locks at the same time | set DEXLOCK_SERVERS to "
-        "share the locks, or DEXLOCK_LOCAL=1 if local locks are what you want");
+        "share the locks, or DEXLOCK_LOCAL=1 if local locks are what you want | a program can "
+        "also name its servers in code, with a Client");
   }
 }
 

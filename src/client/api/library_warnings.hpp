@@ -11,5 +11,7 @@ namespace dexlock {
 // Warns once if the locks are local only because nothing is configured, or if the installation of
 // the library selects other locks. `context` must come from the standard places.
 void warn_application(const ClientContext& context);
+// This is for a context that was loaded from `places`.
+void warn_application(const ClientContext& context, const ConfigPlaces& places);
 
 }  // namespace dexlock

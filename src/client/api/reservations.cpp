@@ -23,7 +23,7 @@ std::vector<std::string> names_to_reserve(const ReserveOptions& options) {
   return names;
 }
 
-Result<LeaseSource> source_to_reserve(const ReserveOptions& options) {
+Result<LeaseSource> source_to_reserve(const ReserveOptions& options, const Client& client) {
   TRY(check_names(names_to_reserve(options)));
   TRY(check_reservation_key(options.key));
   TRY(check_line("the note", options.note));
@@ -32,7 +32,7 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options) {
     return fail(Errc::bad_argument,
                 "the duration of a reservation must be positive; omit it for one without an end");
   }
-  TRY_ASSIGN(auto source, shared_source());
+  TRY_ASSIGN(auto source, shared_source(nullptr, client));
   for (const std::string& name : names_to_reserve(options)) {
     TRY(source.context->client.admit(name));
   }
@@ -40,8 +40,8 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options) {
 }
 
 Result<Reservations> end_reservations(const std::string& name,
-                                      const std::optional<std::string>& key) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+                                      const std::optional<std::string>& key, const Client& client) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
   auto ended = call.run<Reservations>([&](Engine& engine, auto done) {
     return start_unreserve(engine, name, key, std::move(done));
   });
@@ -66,8 +66,8 @@ void LeaseSource::start_reserve(ReserveOptions options, std::stop_token stop,
   start_detached<LockReservation>(engine, start, std::move(done));
 }
 
-Result<LockReservation> reserve_lock(ReserveOptions options, std::stop_token stop) {
-  TRY_ASSIGN(const auto source, source_to_reserve(options));
+Result<LockReservation> Client::reserve(ReserveOptions options, std::stop_token stop) const {
+  TRY_ASSIGN(const auto source, source_to_reserve(options, *this));
   return wait_outside_callback<LockReservation>(*source.engine, [&](auto done) {
     source.start_reserve(std::move(options), stop, std::move(done));
   });
@@ -75,9 +75,9 @@ Result<LockReservation> reserve_lock(ReserveOptions options, std::stop_token sto
 
 void async_reserve(ReserveOptions options, Executor executor,
                    std::function<void(Result<LockReservation>)> done, std::stop_token stop,
-                   ReserveRules rules) {
+                   ReserveRules rules, const Client& client) {
   auto report = through<LockReservation>(std::move(executor), std::move(done));
-  if (const auto source = source_to_reserve(options)) {
+  if (const auto source = source_to_reserve(options, client)) {
     source->start_reserve(std::move(options), std::move(stop), std::move(report), std::move(rules));
   } else {
     report(std::unexpected(source.error()));
@@ -87,23 +87,24 @@ void async_reserve(ReserveOptions options, Executor executor,
 // The error has passed through the public API, which has no field for this cause.
 bool may_have_reserved(const Error& error) { return error.text.starts_with(kMayHaveReserved); }
 
-Result<bool> unreserve_lock(const std::string& name, const std::string& key) {
+Result<bool> Client::unreserve(const std::string& name, const std::string& key) const {
   TRY(check_reservation_key(key));
-  TRY_ASSIGN(const auto ended, end_reservations(name, key));
+  TRY_ASSIGN(const auto ended, end_reservations(name, key, *this));
   return !ended.empty();
 }
 
-Result<Reservations> unreserve_all(const std::string& name) {
-  return end_reservations(name, std::nullopt);
+Result<Reservations> Client::unreserve_all(const std::string& name) const {
+  return end_reservations(name, std::nullopt, *this);
 }
 
 void async_unreserve(const std::string& name, const std::optional<std::string>& key,
-                     Executor executor, std::function<void(Result<Reservations>)> done) {
+                     Executor executor, std::function<void(Result<Reservations>)> done,
+                     const Client& client) {
   auto report = through<Reservations>(std::move(executor), std::move(done));
   const auto source = [&]() -> Result<LeaseSource> {
     TRY(LockName::parse(name));
     TRY(key ? check_reservation_key(*key) : Result<void>());
-    return shared_source(&name);
+    return shared_source(&name, client);
   }();
   if (!source) {
     report(std::unexpected(source.error()));
@@ -113,6 +114,20 @@ void async_unreserve(const std::string& name, const std::optional<std::string>& 
     return start_unreserve(engine, name, key, std::move(finished));
   };
   start_detached<Reservations>(source->engine, start, std::move(report));
+}
+
+void Client::async_reserve(ReserveOptions options, Executor executor, Done<LockReservation> done,
+                           std::stop_token stop) const {
+  dexlock::async_reserve(std::move(options), std::move(executor), std::move(done), std::move(stop),
+                         {}, *this);
+}
+
+void Client::async_unreserve(const std::string& name, const std::string& key, Executor executor,
+                             Done<bool> done) const {
+  auto report = [done = std::move(done)](const Result<Reservations>& ended) {
+    done(ended ? Result<bool>(!ended->empty()) : std::unexpected(ended.error()));
+  };
+  dexlock::async_unreserve(name, key, std::move(executor), std::move(report), *this);
 }
 
 }  // namespace dexlock

@@ -8,12 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/try.hpp"
 #include "client/api/unfinished_engines.hpp"
 #include "client/host/warn.hpp"
 #include "client/ops/membership_change.hpp"
 #include "client/runtime/system_runtime.hpp"
-#include "dexlock/client.hpp"
 #include "os/longest_wait.hpp"
 #include "os/mutex.hpp"
 #include "os/of_this_process.hpp"
@@ -70,7 +68,8 @@ class DestinationVariables {
             "warning: " + name +
             " has changed, but this program's open connections still use its earlier value | "
             "a program that starts with the new value may hold the same locks at the same time | "
-            "set the variable before the first call to dex-lock");
+            "set the variable before the first call to dex-lock, or create a Client with a "
+            "complete address for each group of servers");
       }
     }
   }
@@ -202,11 +201,6 @@ void SharedEngine::wait(const std::function<void(Runtime::Task done)>& start) {
 
 void SharedEngine::wait_without_callbacks(const std::function<void(Runtime::Task done)>& start) {
   core_->lending.wait(start);
-}
-
-Result<Client> Client::connect() {
-  TRY_ASSIGN(const auto context, ClientContext::load());
-  return Client(SharedEngine::keep_running(context));
 }
 
 }  // namespace dexlock

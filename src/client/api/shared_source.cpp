@@ -10,6 +10,7 @@
 #include "base/byte_set.hpp"
 #include "base/fields.hpp"
 #include "base/try.hpp"
+#include "client/api/client_state.hpp"
 #include "client/api/library_warnings.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
@@ -67,7 +68,7 @@ std::string surroundings() {
   return all;
 }
 
-// Returns what every lease of this process begins with: the configuration, this user's paths, and
+// Returns what the default client's leases begin with: the configuration, this user's paths, and
 // the holder's name. It is cached for a second, so that a program which takes locks all the time
 // need not ask the disk each time. It fails like ClientContext::load().
 Result<std::shared_ptr<const LeaseContext>> lease_context() {
@@ -126,8 +127,11 @@ Result<void> check_lease_options(const LeaseOptions& options) {
   return check_optional_key(options.reservation_key);
 }
 
-Result<LeaseSource> shared_source(const std::string* name) {
-  TRY_ASSIGN(auto context, lease_context());
+Result<LeaseSource> shared_source(const std::string* name, const Client& client) {
+  TRY_ASSIGN(auto context, ClientState::settings_of(client));
+  if (!context) {
+    TRY_ASSIGN(context, lease_context());
+  }
   TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
     return LeaseSource{SharedEngine::of(context->client, true, context), context};

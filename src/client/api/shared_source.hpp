@@ -7,12 +7,14 @@
 #include <string>
 #include <utility>
 
+#include "client/api/default_client.hpp"
 #include "client/api/lease_source.hpp"
 
 namespace dexlock {
 
 // Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
-[[nodiscard]] Result<LeaseSource> shared_source(const std::string* name = nullptr);
+[[nodiscard]] Result<LeaseSource> shared_source(const std::string* name,
+                                                const Client& client = default_client());
 
 // Checks everything except the name.
 [[nodiscard]] Result<void> check_lease_options(const LeaseOptions& options);

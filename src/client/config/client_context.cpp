@@ -21,11 +21,13 @@ namespace {
 
 std::optional<std::string> second_group_warning(const ClientContext& context, const Group& group) {
   // The local store, another directory and another cluster have warnings of their own.
-  if (context.config.embedded_default || context.memory.group() || context.memory.news() ||
+  if (context.config.of_client || context.config.embedded_default ||
+      (context.memory.group() && !context.memory.has_stale_marker()) || context.memory.news() ||
       cluster_switch_warning(context)) {
     return std::nullopt;
   }
-  const auto used = other_groups(context.paths);
+  auto used = other_groups(context.paths);
+  std::erase_if(used, [](const UsedGroup& other) { return other.only_clients; });
   if (used.empty() || std::ranges::find(used, group.id, &UsedGroup::id) != used.end()) {
     return std::nullopt;
   }
@@ -48,11 +50,14 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   TRY(check_lease_clock());
   TRY_ASSIGN(auto config, load_config(places));
   const bool has_chosen = choose_place(config);
-  TRY_ASSIGN(auto paths, local_paths());
+  TRY_ASSIGN(auto paths, local_paths_for(places));
   for (const std::string& warning : hidden_config_warnings(places, config, paths.state())) {
     warn_once("warning: " + warning);
   }
   HostMemory memory = memory_of_servers(paths.state(), config);
+  if (config.of_client) {
+    memory.use_for_client();
+  }
   ClientContext context{std::move(config), std::move(paths), std::move(memory)};
   if (const auto warning = has_chosen ? cluster_switch_warning(context) : std::nullopt) {
     warn_once(*warning);
@@ -65,12 +70,6 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
       !context.memory.members().instead_of_listed()) {
     context.fallback = LocalFallback(context.paths, context.memory.group().value_or(""));
   }
-  return context;
-}
-
-Result<ClientContext> ClientContext::load_for(const std::string& name) {
-  TRY_ASSIGN(auto context, load());
-  TRY(context.admit(name));
   return context;
 }
 

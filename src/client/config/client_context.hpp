@@ -31,8 +31,6 @@ struct ClientContext {
 
   [[nodiscard]] static Result<ClientContext> load(
       const ConfigPlaces& places = standard_config_places());
-  // Loads the context for a call about the lock `name`, and applies admit() to it.
-  [[nodiscard]] static Result<ClientContext> load_for(const std::string& name);
 
   // Refuses the lock `name`, or prints a warning, if it would be a local lock by mistake.
   [[nodiscard]] Result<void> admit(const std::string& name) const;

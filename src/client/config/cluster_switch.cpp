@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <cstdlib>
 
 #include "client/host/warn.hpp"
 
@@ -21,8 +22,12 @@ ClusterUses cluster_uses(const ClientContext& context) {
   constexpr std::size_t kBytesMax = 8192;
   ClusterUses uses{.now = chosen_place(context.config).text};
   if (!uses.now.empty()) {
-    uses.file = HostMemory::group_file(context.paths.state(), context.config.servers.front().shown)
-                    .with_suffix(".clusters");
+    std::string key = context.config.servers.front().shown;
+    // Clients with a kubeconfig each use different clusters on purpose.
+    if (const char* file = std::getenv("KUBECONFIG"); file != nullptr && context.config.of_client) {
+      key += fmt::format("\n{}", file);
+    }
+    uses.file = HostMemory::group_file(context.paths.state(), key).with_suffix(".clusters");
     const std::string text = uses.file.read_terminated(kBytesMax).value_or("");
     if (const std::size_t end = text.find('\n'); end != std::string::npos) {
       uses.latest = text.substr(0, end);

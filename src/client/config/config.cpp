@@ -32,6 +32,7 @@ using std::filesystem::path;
 
 constexpr std::string_view kServersFile = "lock_servers";
 constexpr std::string_view kServersVariable = "DEXLOCK_SERVERS";
+constexpr std::string_view kServersOption = "Client option servers";
 
 // The files of one directory, read but not judged.
 struct ConfigTexts {
@@ -225,20 +226,22 @@ void add_warnings(Config& config) {
   }
 }
 
-// `variable` is the value of DEXLOCK_SERVERS, which replaces the file lock_servers if it is set.
-Result<Config> config_from(const path& dir, const ConfigTexts& texts,
-                           const std::optional<std::string>& variable) {
+// If `places` has servers, they replace the file lock_servers.
+Result<Config> config_from(const path& dir, const ConfigTexts& texts, const ConfigPlaces& places) {
+  const std::optional<std::string>& variable = places.servers;
+  const std::string_view origin = places.of_client ? kServersOption : kServersVariable;
   if (!variable && !texts.lock_servers) {
     return refuse_config(
         dir / "lock_servers",
         "is missing; create it and list the lock servers in it, separated by spaces");
   }
   Config config;
+  config.of_client = places.of_client;
   std::error_code ignored;
   const path absolute_dir = std::filesystem::absolute(dir, ignored);
-  config.source = dir.empty() ? kServersVariable : ignored ? dir.native() : absolute_dir.native();
-  config.list = variable ? kServersVariable : config.source + "/lock_servers";
-  TRY_ASSIGN(config.servers, variable ? parse_servers(kServersVariable, *variable)
+  config.source = dir.empty() ? origin : ignored ? dir.native() : absolute_dir.native();
+  config.list = variable ? origin : config.source + "/lock_servers";
+  TRY_ASSIGN(config.servers, variable ? parse_servers(origin, *variable)
                                       : parse_servers(dir / kServersFile, *texts.lock_servers));
   if (texts.remote_path) {
     TRY_ASSIGN(config.remote_path, parse_remote_path_file(dir / "remote_path", *texts.remote_path));
@@ -255,8 +258,8 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts,
 }
 
 // Without a configuration, the only server is this user's own store on this machine.
-Result<Config> embedded_config() {
-  TRY_ASSIGN(const auto paths, local_paths());
+Result<Config> embedded_config(const ConfigPlaces& places) {
+  TRY_ASSIGN(const auto paths, local_paths_for(places));
   if (paths.read_only_dir) {
     return fail(Errc::io,
                 fmt::format("cannot use the local locks, because this service can only read {0} | "
@@ -271,6 +274,7 @@ Result<Config> embedded_config() {
   }
   Config config;
   config.embedded_default = true;
+  config.of_client = places.of_client;
   config.servers.push_back(local_entry(paths.store_dir.native()));
   return config;
 }
@@ -283,12 +287,16 @@ Result<Config> explicit_config(const ConfigPlaces& places) {
   }
   std::error_code error;
   if (!std::filesystem::is_directory(dir, error)) {
-    return fail(Errc::bad_config, fmt::format("DEXLOCK_CONF is set to {}: {}; correct or unset it",
-                                              quoted_text(with_passwords_hidden(dir.native())),
-                                              error ? error.message() : "not a directory"));
+    return fail(
+        Errc::bad_config,
+        fmt::format("{} is set to {}: {}; correct {}it",
+                    places.of_client ? "the Client's configuration directory" : "DEXLOCK_CONF",
+                    quoted_text(with_passwords_hidden(dir.native())),
+                    error ? error.message() : "not a directory",
+                    places.of_client ? "" : "or unset "));
   }
   TRY_ASSIGN(const auto texts, read_texts(dir, !places.servers));
-  return config_from(dir, texts, places.servers);
+  return config_from(dir, texts, places);
 }
 
 Result<Config> local_config(const ConfigPlaces& places) {
@@ -302,7 +310,27 @@ Result<Config> local_config(const ConfigPlaces& places) {
         fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
                     places.servers ? kServersVariable : "DEXLOCK_CONF"));
   }
-  return embedded_config();
+  return embedded_config(places);
+}
+
+// On SSH servers and etcd, the other configuration files say where the locks are.
+bool servers_alone_select_locks(const ConfigPlaces& places) {
+  return places.servers &&
+         std::ranges::none_of(
+             parse_servers({}, *places.servers).value_or(std::vector<ServerEntry>()),
+             [](const ServerEntry& entry) {
+               return entry.backend->place(entry, Config()).directory.has_value();
+             });
+}
+
+// Another user's home is skipped only if nothing in it could select other locks.
+Result<ConfigTexts> search_directory(const path& dir, const ConfigPlaces& places) {
+  auto texts = read_texts(dir, false);
+  const auto foreign = !texts && dir == places.user_dir ? foreign_home_error(places) : std::nullopt;
+  if (!foreign) {
+    return texts;
+  }
+  return servers_alone_select_locks(places) ? Result<ConfigTexts>() : std::unexpected(*foreign);
 }
 
 Result<Config> first_config(const ConfigPlaces& places) {
@@ -313,7 +341,7 @@ Result<Config> first_config(const ConfigPlaces& places) {
     if (dir.empty()) {
       continue;
     }
-    TRY_ASSIGN(const auto texts, read_texts(dir, false));
+    TRY_ASSIGN(const auto texts, search_directory(dir, places));
     if (!texts.is_empty() && !texts.lock_servers && !places.servers && dir != places.system_dir &&
         read_lock_selection(places.system_dir, std::nullopt)) {
       return refuse_config(
@@ -323,7 +351,7 @@ Result<Config> first_config(const ConfigPlaces& places) {
                       places.system_dir.native()));
     }
     if (!texts.is_empty()) {
-      return config_from(dir, texts, places.servers);
+      return config_from(dir, texts, places);
     }
     if (const auto misplaced = misplaced_list(places, dir); misplaced && !places.servers) {
       return refuse_config(
@@ -334,7 +362,7 @@ Result<Config> first_config(const ConfigPlaces& places) {
     }
   }
   if (places.servers) {
-    return config_from({}, {}, places.servers);
+    return config_from({}, {}, places);
   }
   if (places.misnamed) {
     return fail(Errc::bad_config, *places.misnamed + ", or set DEXLOCK_LOCAL=1 to use local locks");
@@ -342,7 +370,7 @@ Result<Config> first_config(const ConfigPlaces& places) {
   if (places.hidden_home && !places.hidden_home->looks_empty) {
     return fail(Errc::bad_config, places.hidden_home->problem() + " | " + HiddenHome::remedy());
   }
-  return embedded_config();
+  return embedded_config(places);
 }
 
 }  // namespace
@@ -356,6 +384,9 @@ Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_vie
     for (const std::string& word : words) {
       TRY(add_server(file, word, servers));
     }
+  }
+  if (servers.empty() && file == kServersOption) {
+    return refuse_config(file, "is empty; pass a store's URL or a list of lock servers");
   }
   if (servers.empty()) {
     return refuse_config(file,

@@ -38,6 +38,7 @@ struct Config {
   std::string etcd_prefix = "/dex-lock/v1/";
   std::chrono::seconds etcd_idle = std::chrono::hours(24 * 30);
   std::vector<std::string> warnings;  // each one line
+  bool of_client = false;             // See ConfigPlaces.
 
   friend bool operator==(const Config&, const Config&) = default;
 };

@@ -1,6 +1,7 @@
 #include "client/config/config_places.hpp"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/quoted_text.hpp"
 #include "base/text.hpp"
 #include "client/host/home_directory.hpp"
 #include "os/platform/machine.hpp"
@@ -152,16 +154,25 @@ std::string HiddenHome::remedy() {
          "the processes of this service use the locks, set DEXLOCK_LOCAL=1";
 }
 
-ConfigPlaces standard_config_places() {
+ConfigPlaces default_config_places(std::optional<path> explicit_dir) {
   const path program_dir = directory_of_program();
   ConfigPlaces places{
+      .explicit_dir = std::move(explicit_dir),
       .installation_dir = program_dir.empty() ? path() : program_dir.parent_path() / "conf",
       .user_dir = user_conf(),
       .system_dir = "/etc/dex-lock",
       .program_dir = program_dir};
-  if (const char* dir = std::getenv("DEXLOCK_CONF"); dir != nullptr) {
-    places.explicit_dir = dir;
+  places.hidden_home = places.explicit_dir ? std::nullopt : find_hidden_home(places.user_dir);
+  if (places.hidden_home) {
+    places.user_dir.clear();
   }
+  return places;
+}
+
+ConfigPlaces standard_config_places() {
+  const char* const dir = std::getenv("DEXLOCK_CONF");
+  ConfigPlaces places =
+      default_config_places(dir != nullptr ? std::optional<path>(dir) : std::nullopt);
   if (const char* servers = std::getenv("DEXLOCK_SERVERS"); servers != nullptr) {
     places.servers = servers;
   }
@@ -169,12 +180,44 @@ ConfigPlaces standard_config_places() {
       local != nullptr && *local != '\0' && std::string_view(local) != "0") {
     places.local = local;
   }
-  places.misnamed = misnamed_variable_text();
-  places.hidden_home = places.explicit_dir ? std::nullopt : find_hidden_home(places.user_dir);
-  if (places.hidden_home) {
-    places.user_dir.clear();
-  }
+  places.of_client = std::getenv("DEXLOCK_AGENT_CLIENT") != nullptr;
+  places.misnamed = places.of_client ? std::nullopt : misnamed_variable_text();
   return places;
+}
+
+Result<LocalPaths> local_paths_for(const ConfigPlaces& places) {
+  LocalPlaces local = standard_local_places();
+  local.of_client = places.of_client;
+  if (places.state_dir) {
+    local.explicit_dir = places.state_dir;
+  }
+  return local_paths_in(local);
+}
+
+std::optional<Error> foreign_home_error(const ConfigPlaces& places) {
+  path closed = places.user_dir;
+  struct stat status {};
+  while (::stat(closed.c_str(), &status) != 0) {
+    if (errno != EACCES || !closed.has_relative_path()) {
+      return std::nullopt;
+    }
+    closed = closed.parent_path();
+  }
+  if (closed == places.user_dir || status.st_uid == ::geteuid()) {
+    return std::nullopt;
+  }
+  const char* const xdg = std::getenv("XDG_CONFIG_HOME");
+  return Error{
+      Errc::bad_config,
+      fmt::format("cannot check for a configuration in {0}, because {1} leads into a private "
+                  "directory of user {2}, and this process runs as user {3} | files there could "
+                  "select other locks | set {1} to this user's own directory, or set {4} to the "
+                  "configuration directory, such as {5}",
+                  quoted_text(places.user_dir.native(), places.user_dir.native().size()),
+                  xdg != nullptr && *xdg == '/' ? "XDG_CONFIG_HOME" : "HOME", status.st_uid,
+                  ::geteuid(),
+                  places.of_client ? "the Client's config_dir (configDir)" : "DEXLOCK_CONF",
+                  places.system_dir.native())};
 }
 
 std::optional<path> misnamed_file(const path& dir, std::string_view name) {

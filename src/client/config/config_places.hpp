@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/host/local_paths.hpp"
+
 namespace dexlock {
 
 struct HiddenHome {
@@ -30,11 +32,22 @@ struct ConfigPlaces {
   std::optional<std::string> misnamed{};  // A message about a variable with a nearly correct name.
   // This is set, and user_dir is empty, if a systemd unit hides the user's directory.
   std::optional<HiddenHome> hidden_home{};
+  // The options of a Client, in any language, have set explicit_dir, servers and local.
+  bool of_client = false;
+  std::optional<std::filesystem::path> state_dir{};  // This replaces $DEXLOCK_STATE.
 };
 
 // $DEXLOCK_CONF; conf/ beside the directory of the running program; $XDG_CONFIG_HOME/dex-lock or
 // ~/.config/dex-lock; /etc/dex-lock.
 ConfigPlaces standard_config_places();
+// Returns the same directories, but ignores the variables that select locks.
+ConfigPlaces default_config_places(std::optional<std::filesystem::path> explicit_dir);
+
+[[nodiscard]] Result<LocalPaths> local_paths_for(const ConfigPlaces& places);
+
+// Returns an error if `user_dir` is inside another user's directory that this user cannot enter.
+// That happens when a worker drops its privileges and keeps root's HOME.
+[[nodiscard]] std::optional<Error> foreign_home_error(const ConfigPlaces& places);
 
 // A file that somebody has written as a part of the configuration, and that is not read: it has
 // another name, or is in another directory. Who passes it over locks somewhere else than the other

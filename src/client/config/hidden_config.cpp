@@ -63,8 +63,9 @@ std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places, cons
     warnings.push_back(fmt::format(
         "{0} is ignored because {1} comes first, and the two select different locks | a job that "
         "uses {0} can hold the same lock as this one | stop this host's jobs and remove the "
-        "directory that is wrong, or choose one with DEXLOCK_CONF",
-        dir.native(), used.source));
+        "directory that is wrong, or choose one with {2}",
+        dir.native(), used.source,
+        places.of_client ? "the Client's config_dir (configDir)" : "DEXLOCK_CONF"));
   }
   return warnings;
 }

@@ -108,9 +108,10 @@ std::optional<PrivateStore> check_relocation(const LocalPlaces& local) {
       std::string(kSharedStateRemedy)};
 }
 
-std::optional<PrivateStore> check_local_locks(const std::filesystem::path& store) {
+std::optional<PrivateStore> check_local_locks(const ConfigPlaces& places,
+                                              const std::filesystem::path& store) {
   const LocalPlaces local = standard_local_places();
-  if (local.explicit_dir) {
+  if (places.state_dir || local.explicit_dir) {
     const auto mount = private_mount_of_chosen(store);
     return mount ? std::optional(private_store_in(*mount, std::string(kSharedStateRemedy)))
                  : std::nullopt;
@@ -139,7 +140,7 @@ std::optional<PrivateStore> find_private_store(const ConfigPlaces& places, const
   // After reconfigure has moved the local store, the default leads to other servers.
   if (config.embedded_default && config.servers.size() == 1 &&
       config.servers.front().capabilities.is_local) {
-    auto found = check_local_locks(config.servers.front().path);
+    auto found = check_local_locks(places, config.servers.front().path);
     if (found) {
       found->remedy += kKeepPrivateAdvice;
     } else if (places.hidden_home && std::getenv("DEXLOCK_STATE") == nullptr) {

@@ -26,7 +26,7 @@ bool is_list(std::string_view entry) {
 // The scheme of "scheme:..." where it is one that could be meant; a plain host:port has none.
 std::string scheme_of(std::string_view text) {
   if (const auto end = text.find("://"); end != std::string_view::npos) {
-    return ascii_lowercase(text.substr(0, end));
+    return std::string(without_driver(ascii_lowercase(text.substr(0, end))));
   }
   for (const std::string_view scheme : {"dir", "unix"}) {
     if (text.size() > scheme.size() && text[scheme.size()] == ':' &&
@@ -91,7 +91,7 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
   if (syntax.may_have_password) {
     return backend->parse(text, scheme);
   }
-  if (scheme == "jdbc:postgresql" || scheme.starts_with("postgresql+") ||
+  if (scheme == "jdbc:postgresql" ||
       (scheme.empty() && !text.starts_with('-') && text.contains('='))) {
     return refuse_entry(
         text,
@@ -126,6 +126,15 @@ Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::str
     entries.push_back(std::move(entry));
   }
   return entries;
+}
+
+std::string_view without_driver(std::string_view scheme) {
+  const std::string_view name = scheme.substr(0, scheme.find('+'));
+  const bool has_driver =
+      (name == "postgresql" || name == "postgres") && scheme.size() > name.size() + 1 &&
+      scheme.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_", name.size() + 1) ==
+          std::string_view::npos;
+  return has_driver ? name : scheme;
 }
 
 }  // namespace dexlock

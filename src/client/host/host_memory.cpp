@@ -139,6 +139,22 @@ HostMemory::HostMemory(StatePath state_dir, const std::string& servers,
                          [this](const std::string& text) { return group_file(state_dir_, text); });
 }
 
+void HostMemory::use_for_client() { of_client_ = true; }
+
+StatePath HostMemory::client_marker(const StatePath& group_file) {
+  return group_file.with_suffix(".client");
+}
+
+bool HostMemory::has_stale_marker() const {
+  return !of_client_ && client_marker(group_file_).exists();
+}
+
+// In a common file, two groups would erase each other's sightings of one lock name. Single tries
+// would then never take over from a dead holder.
+std::string HostMemory::seen_name(const std::string& lock_file) const {
+  return of_client_ ? digest(group_file_.path().filename().native() + lock_file) : lock_file;
+}
+
 std::optional<std::string> HostMemory::group() const {
   auto group = group_in(group_file_);
   for (const StatePath& file : former_files_) {
@@ -154,6 +170,11 @@ std::optional<std::string> HostMemory::news() const {
 
 Result<void> HostMemory::remember_group(const Group& group, bool moved) const {
   static_cast<void>(places_.note());  // for a warning only: no reason to go without the lock
+  if (has_stale_marker()) {
+    client_marker(group_file_).remove();
+  } else if (of_client_ && !group_file_.exists()) {
+    static_cast<void>(client_marker(group_file_).replace("\n"));
+  }
   members_.note(group, moved);
   return group_in(group_file_) == group.id ? Result<void>() : group_file_.replace(group.id + '\n');
 }
@@ -170,11 +191,11 @@ void HostMemory::forget_former() const {
 StatePath HostMemory::link_state() const { return group_file_.with_suffix(".etcd"); }
 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
-  const auto text = read_state_file(state_dir_ / "seen" / lock_file);
+  const std::string name = seen_name(lock_file);
+  const auto text = read_state_file(state_dir_ / "seen" / name);
   auto seen = text ? parse_seen(*text) : std::nullopt;
   if (seen) {
-    seen->earliest =
-        parse_earliest(read_state_file(state_dir_ / "earliest" / lock_file).value_or(""));
+    seen->earliest = parse_earliest(read_state_file(state_dir_ / "earliest" / name).value_or(""));
   }
   if (auto token = tokens_.find(lock_file)) {
     if (!seen || seen->group != token->group) {
@@ -186,12 +207,13 @@ std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
 }
 
 void HostMemory::remember_seen(const std::string& lock_file, const SeenLock& seen) const {
+  const std::string name = seen_name(lock_file);
   // Not being able to remember costs time only; a full disk is told where it matters.
-  static_cast<void>(write_state_file(state_dir_ / "seen" / lock_file, seen_text(seen)));
+  static_cast<void>(write_state_file(state_dir_ / "seen" / name, seen_text(seen)));
   // Mostly as before.
   if (const auto text = earliest_text(seen.earliest);
-      read_state_file(state_dir_ / "earliest" / lock_file) != text) {
-    static_cast<void>(write_state_file(state_dir_ / "earliest" / lock_file, text));
+      read_state_file(state_dir_ / "earliest" / name) != text) {
+    static_cast<void>(write_state_file(state_dir_ / "earliest" / name, text));
   }
   tokens_.note(lock_file, seen.token);
 }

@@ -87,6 +87,15 @@ class HostMemory {
              const std::vector<std::string>& formerly = {}, KnownPlaces places = {},
              const std::vector<std::string>& listed = {}, const std::string& source = {});
 
+  // Adapts this memory to a Client that names its servers. Such programs use several groups on
+  // purpose, which says nothing about the locks that the user's commands are meant to use. The
+  // group, its members and its tokens stay shared with commands, which can therefore repair them.
+  void use_for_client();
+  // This file exists while only such Clients have used the list that `group_file` belongs to.
+  [[nodiscard]] static StatePath client_marker(const StatePath& group_file);
+  // Returns true if that file exists, and this caller is not such a Client.
+  [[nodiscard]] bool has_stale_marker() const;
+
   // Where the group that such a list led to is noted.
   [[nodiscard]] static StatePath group_file(const StatePath& state_dir, const std::string& servers);
   // Returns the group ID that such a file contains.
@@ -101,8 +110,8 @@ class HostMemory {
   // One line for people, if the locks are new to this host while it has used others there, or the
   // list of servers is outdated.
   [[nodiscard]] std::optional<std::string> news() const;
-  // False until remember_group() has noted where on the servers the locks are.
-  [[nodiscard]] bool knows_place() const { return places_.has_used(); }
+  // False until remember_group() has noted where on the servers the locks are, and who uses them.
+  [[nodiscard]] bool knows_place() const { return places_.has_used() && !has_stale_marker(); }
   // A link may save what it knows about an external store in this file.
   [[nodiscard]] StatePath link_state() const;
 
@@ -113,12 +122,15 @@ class HostMemory {
   }
 
  private:
+  [[nodiscard]] std::string seen_name(const std::string& lock_file) const;
+
   StatePath state_dir_;
   StatePath group_file_;
   std::vector<StatePath> former_files_;
   KnownTokens tokens_;
   KnownPlaces places_;
   GroupMembers members_;
+  bool of_client_ = false;
 };
 
 }  // namespace dexlock

@@ -174,22 +174,21 @@ Result<LocalPaths> paths_below(const path& base) {
 
 Result<LocalPaths> explicit_paths(const LocalPlaces& places) {
   const path& dir = *places.explicit_dir;
+  const char* const name = places.of_client ? "the Client's state directory" : "DEXLOCK_STATE";
   // A relative one would be another store in every working directory.
   if (!dir.is_absolute()) {
-    return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_STATE {} is not an absolute path; correct or unset it",
-                            quoted_text(dir.native())));
+    return fail(Errc::bad_config, fmt::format("{} {} is not an absolute path; correct or unset it",
+                                              name, quoted_text(dir.native())));
   }
   std::error_code error;
   if (std::filesystem::exists(dir, error) && !std::filesystem::is_directory(dir, error)) {
-    return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_STATE {} is not a directory; correct or unset it",
-                            quoted_text(dir.native())));
+    return fail(Errc::bad_config, fmt::format("{} {} is not a directory; correct or unset it", name,
+                                              quoted_text(dir.native())));
   }
   if (const auto ready = prepare(dir, places); !ready) {
-    return fail(
-        Errc::bad_config,
-        fmt::format("DEXLOCK_STATE: {}; fix the problem or unset the variable", ready.error().why));
+    return fail(Errc::bad_config,
+                fmt::format("{}: {}; fix the problem or {}", name, ready.error().why,
+                            places.of_client ? "choose another directory" : "unset the variable"));
   }
   return paths_below(dir);
 }

@@ -48,6 +48,7 @@ struct LocalPlaces {
   // A container with a read-only root can write only here.
   std::optional<std::filesystem::path> memory_root = {};
   bool is_service = false;  // The process runs in a systemd unit.
+  bool of_client = false;   // A Client's option may have set explicit_dir.
 };
 
 LocalPlaces standard_local_places();

@@ -7,9 +7,6 @@
 // Threads: any; two writers at once leave one of both contents, whole.
 #pragma once
 
-#include <chrono>
-#include <filesystem>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,10 +30,5 @@ struct InspectedState {
 
 // Makes missing parent directories.
 [[nodiscard]] Result<void> write_state_file(const StatePath& file, std::string_view content);
-
-// Removes files in `directory` that no one can need any more: of another boot, untouched for longer
-// than any lease lasts, or void. Looks at a bounded number of them.
-using IsVoid = std::function<bool(const std::filesystem::path& file, std::chrono::seconds age)>;
-void remove_stale_state_files(const std::filesystem::path& directory, const IsVoid& is_void);
 
 }  // namespace dexlock

@@ -62,6 +62,7 @@ std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
                                                         : is_list_file_of_local_store(paths, file),
                                     .last_used = fs::file_time_type::min()});
     }
+    group->only_clients = group->only_clients && HostMemory::client_marker(file).exists();
     group->token_files.push_back(file.with_suffix(".tokens"));
     for (const StatePath& one : {file, group->token_files.back(), file.with_suffix(".etcd")}) {
       const auto written = paths.host->written_at(one.path());
@@ -101,7 +102,7 @@ std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::str
   for (const UsedGroup& group : saved) {
     const auto home = std::ranges::find(saved, final_group(paths, group.id), &UsedGroup::id);
     const UsedGroup& now = home != saved.end() ? *home : group;
-    if (!now.is_local && now.id != local_group) {
+    if (!group.only_clients && !now.is_local && now.id != local_group) {
       groups.emplace_back(group).servers = now.servers;
     }
   }

@@ -19,6 +19,7 @@ struct UsedGroup {
   bool is_local = false;             // The group is the user's private local store.
   std::filesystem::file_time_type last_used{};
   std::vector<StatePath> token_files;  // One for each list that led to the group.
+  bool only_clients = true;            // See HostMemory::use_for_client().
 };
 
 // Returns the groups other than `except`, most recently used first. Groups whose locks have moved
@@ -27,7 +28,8 @@ struct UsedGroup {
                                                   const std::string& except = {});
 
 // Returns the groups whose locks are on lock servers now, including those that were migrated to
-// other servers. Each is returned with the servers that have its locks now.
+// other servers. Each is returned with the servers that have its locks now. Groups that only
+// Clients have used are left out.
 [[nodiscard]] std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths,
                                                        const std::string& local_group);
 

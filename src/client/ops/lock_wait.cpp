@@ -233,9 +233,10 @@ void LockWait::on_closed(const Closed& closed) {
   } else if (options_.try_once || !closed.waits) {
     const Gate& gate = closed.record.gate;
     const bool frozen = gate.state == GateState::hold && !is_note_of_migration(gate.note);
+    const char* verb = gate.state == GateState::moved ? " has " : " is ";
     refuse(
         {options_.strict_busy && !may_open(closed) ? Errc::bad_config : Errc::held_by_other,
-         (gate.state == GateState::open ? "" : "lock " + name + " is ") + why +
+         (gate.state == GateState::open ? "" : "lock " + name + verb) + why +
              (frozen ? "; to allow it to be acquired again, run dex-lock unfreeze " + name : "")});
   } else {
     set_reason({.why = why});

@@ -189,10 +189,12 @@ std::string closed_text(const Closed& closed) {
     case Declined::not_held:
       break;
   }
-  return unbroken(explained_gate(gate_text(closed.record.gate))) +
-         (closed.record.gate.state == GateState::moved
-              ? "; configure this client to use the new lock servers"
-              : "");
+  const Gate& gate = closed.record.gate;
+  if (gate.state == GateState::moved) {
+    return "moved" + (gate.note.empty() ? "" : " " + unbroken(gate.note)) +
+           "; configure this client to use the new lock servers";
+  }
+  return unbroken(explained_gate(gate_text(gate)));
 }
 
 bool may_open(const Closed& closed) {

@@ -11,6 +11,15 @@ namespace {
 // The address of this constant identifies the file into which this code was linked.
 constexpr char kLibraryAnchor = 0;
 
+// `file` is in PREFIX/lib, PREFIX/lib64 or PREFIX/lib/ARCHITECTURE.
+std::filesystem::path prefix_of_library_file(const std::filesystem::path& file) {
+  std::error_code ignored;
+  const auto above = std::filesystem::weakly_canonical(file, ignored).parent_path().parent_path();
+  return above.filename() == "lib" ? above.parent_path() : above;
+}
+
+}  // namespace
+
 std::vector<std::filesystem::path> library_search_path() {
   std::vector<std::filesystem::path> directories;
 #ifdef __GLIBC__
@@ -35,15 +44,6 @@ std::vector<std::filesystem::path> library_search_path() {
 #endif
   return directories;
 }
-
-// `file` is in PREFIX/lib, PREFIX/lib64 or PREFIX/lib/ARCHITECTURE.
-std::filesystem::path prefix_of_library_file(const std::filesystem::path& file) {
-  std::error_code ignored;
-  const auto above = std::filesystem::weakly_canonical(file, ignored).parent_path().parent_path();
-  return above.filename() == "lib" ? above.parent_path() : above;
-}
-
-}  // namespace
 
 std::vector<std::filesystem::path> library_installations() {
   std::vector<std::filesystem::path> prefixes;

@@ -12,4 +12,7 @@ namespace dexlock {
 // its plugin directory in the library search path, which only glibc reports.
 [[nodiscard]] std::vector<std::filesystem::path> library_installations();
 
+// Returns the directories that dlopen() searches for this code, or none without glibc.
+[[nodiscard]] std::vector<std::filesystem::path> library_search_path();
+
 }  // namespace dexlock

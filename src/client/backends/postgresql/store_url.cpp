@@ -139,7 +139,8 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
 }
 
 std::string with_password_quotes_encoded(std::string line) {
-  if (!line.starts_with("postgresql://") && !line.starts_with("postgres://")) {
+  const auto scheme = without_driver(std::string_view(line).substr(0, line.find("://")));
+  if (!line.contains("://") || (scheme != "postgresql" && scheme != "postgres")) {
     return line;
   }
   const std::string url = line.substr(0, line.find_first_of(" \t"));

@@ -24,6 +24,15 @@ std::string refusal(std::string_view list) {
   return parsed ? "" : parsed.error().text;
 }
 
+TEST(StoreUrl, IgnoresTheDriverInAnSqlAlchemyUrl) {
+  const std::string rest = "://app:it's@db/app?sslmode=require";
+  for (const std::string scheme : {"postgresql+psycopg2", "postgres+psycopg_async"}) {
+    EXPECT_EQ(parse_servers("list", scheme + rest).value(),
+              parse_servers("list", "postgresql" + rest).value());
+  }
+  EXPECT_THAT(refusal("mysql+pymysql://db/app"), HasSubstr("unknown server type"));
+}
+
 TEST(StoreUrl, PassesLibpqsUrlsOn) {
   for (const std::string_view url :
        {"postgresql://", "postgresql:///app", "postgresql://app@db/app", "postgresql://db:5433",
@@ -69,7 +78,7 @@ TEST(StoreUrl, RefusesAMalformedUrlWithoutQuotingItsPassword) {
                                       "postgresql://app:sesame",
                                       "postgresql:/app:sesame@db",
                                       "postgresql://db/app?password=open&sesame",
-                                      "postgresql+psycopg://app:sesame@db/app",
+                                      "postgresql+://app:sesame@db/app",
                                       "jdbc:postgresql://db/app?password=sesame",
                                       "password=sesame host=db",
                                       "app:sesame@db/app",
