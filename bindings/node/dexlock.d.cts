@@ -24,7 +24,7 @@ export interface ClientOptions {
 export class Client implements AsyncDisposable {
   /**
    * A string or an array is short for `{servers}`. Throws `DexLockError` if the options are invalid. Nothing is started
-   * or contacted before the first request, which also reports an invalid address or directory.
+   * or contacted before the first request, which also reports an invalid address.
    */
   constructor(options: ClientOptions | string | readonly string[]);
   lock(name: string, options?: LockOptions): Promise<Lock>;
@@ -44,7 +44,7 @@ export class Client implements AsyncDisposable {
   listReservations(name: string): Promise<Reservation[]>;
   /**
    * Refuses new requests, and rejects waiting ones with the code "cancelled". Held locks stay held, and the promise
-   * resolves after you have released the last one. Do not await it in the work under one of those locks.
+   * resolves after you have released the last one, even if it was lost. Do not await it in the work under such a lock.
    */
   close(): Promise<void>;
   /** Calls close(). */

@@ -119,6 +119,9 @@ function readSettings(given) {
   }
   if ("configDir" in options) {
     env.DEXLOCK_CONF = directory("configDir", options.configDir);
+    if (!existsSync(`${env.DEXLOCK_CONF}/.`)) {
+      throw badOptions("'configDir' is not a directory that this user can reach; pass the one that has lock_servers");
+    }
   }
   if ("stateDir" in options) {
     env.DEXLOCK_STATE = directory("stateDir", options.stateDir);

@@ -36,11 +36,11 @@ test("a missing or contradictory setting is never a local lock", async (t) => {
     {configDir: ""}, {local: false}, {local: "false"}, {stateDir: "s"}, {server: "a"}, {local: true, servers: "a"},
     {local: true, servers: undefined}, {local: true, stateDir: undefined}, {configDir: "c", servers: undefined},
     {local: true, env: {DEXLOCK_SERVERS: "a"}}, {local: true, env: {PGHOST: undefined}}, {local: true, env: new Map()},
-    {local: true, env: {DEXLOCK_AS: "k"}},
+    {local: true, env: {DEXLOCK_AS: "k"}}, {configDir: join(newDirectory(), "missing")},
   ]) {
     assert.throws(() => new Client(options), {code: "bad_config"}, inspect(options));
   }
-  for (const options of [{configDir: newDirectory()}, {configDir: join(newDirectory(), "missing")}, "# none"]) {
+  for (const options of [{configDir: newDirectory()}, "# none"]) {
     await assert.rejects(open(t, options).withLock("x", () => {}), {code: "bad_config"});
   }
 });
