@@ -36,9 +36,9 @@ struct ExitStatusText {
 };
 
 inline constexpr std::array kExitStatuses{
-    ExitStatusText{
-        ExitStatus::ok, "all",
-        "success; for get-lock, the lock is held; run returns the exit status of its command"},
+    ExitStatusText{ExitStatus::ok, "all except get-lock, run", "success"},
+    ExitStatusText{ExitStatus::ok, "get-lock", "the lock is held"},
+    ExitStatusText{ExitStatus::ok, "run", "success; run returns the exit status of its command"},
     ExitStatusText{ExitStatus::not_held, "get-lock", "the lock was not acquired, or it was lost"},
     ExitStatusText{ExitStatus::not_held, "release-lock",
                    "the lock servers did not confirm the release"},
@@ -72,9 +72,10 @@ inline constexpr std::array kExitStatuses{
                    "a store is damaged, or a system call failed"},
     ExitStatusText{ExitStatus::unavailable, "once, value, ask, reserve, unreserve",
                    "too few lock servers are reachable; try again later"},
-    ExitStatusText{ExitStatus::not_permitted, "all except run, guard, check",
-                   "permission was denied, or the server's key or certificate is wrong; for "
-                   "remaining, the run belongs to another user"},
+    ExitStatusText{ExitStatus::not_permitted, "all except run, guard, check, remaining",
+                   "permission was denied, or the server's key or certificate is wrong"},
+    ExitStatusText{ExitStatus::not_permitted, "remaining",
+                   "permission was denied, or the run belongs to another user"},
     ExitStatusText{ExitStatus::configuration, "all except run, guard, check",
                    "the configuration is invalid"},
     ExitStatusText{ExitStatus::line_full, "run", "the queue is full (--waiting-max)"},

@@ -109,9 +109,9 @@ void User::check_error(const Error& error) {
   if (error.code == Errc::store_damaged) {
     sim_.findings.add(sim_.now(), "alarm", name_ + " raised the alarm: " + error.text);
   } else if (must_correct(error.code) || error.code == Errc::bad_argument) {
-    const bool is_migrating = mentions_closed_store(error.text) ||
-                              error.text.contains("moved: to group ") ||
-                              error.text.contains("on hold: moving ");
+    const bool is_migrating =
+        mentions_closed_store(error.text) || error.text.contains("moved: to group ") ||
+        error.text.contains("moved to group ") || error.text.contains("on hold: moving ");
     if (!is_migrating && !sim_.scenario.expects_refusals) {
       sim_.findings.add(sim_.now(), error.text.contains("rolled back") ? "set-back" : "refusal",
                         name_ + " refuses healthy servers: " + error.text);

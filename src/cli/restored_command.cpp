@@ -2,16 +2,41 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdint>
+#include <string>
 
 #include "base/fields.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admin_support.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/restored.hpp"
 
 namespace dexlock {
+namespace {
+
+struct RestoreTexts {
+  std::string warning;    // This is printed before the confirmation.
+  std::string next_wait;  // This continues the report of success.
+};
+
+RestoreTexts restore_texts(Restore method) {
+  switch (method) {
+    case Restore::waits_out_leases:
+      return {"this ends every lease and blocks all locks for max_timeout",
+              "; the next acquire waits out max_timeout"};
+    case Restore::waits_out_known_leases:
+      return {"stop all jobs first; this blocks all locks for the longest timeout in use",
+              "; the next acquire waits out the longest timeout in use"};
+    case Restore::raises_epoch:
+    case Restore::unsupported:
+      break;
+  }
+  return {"this only raises the tokens, so stop all jobs first", ""};
+}
+
+}  // namespace
 
 int restored_command(std::span<const std::string> words) {
   CLI::App app(
@@ -43,19 +68,19 @@ int restored_command(std::span<const std::string> words) {
   if (!above) {
     return failed_by({Errc::bad_argument, "--above must be a token, such as 268435999"});
   }
+  const auto method = configured_restore_method();
+  if (!method) {
+    return failed_by(method.error());
+  }
+  const RestoreTexts texts = restore_texts(*method);
   if (!yes) {
-    complain(
-        "on PostgreSQL, this ends every lease and blocks all locks for max_timeout; on S3, stop "
-        "all jobs first, and expect all locks to be blocked for the longest timeout in use; on "
-        "etcd and other lock servers, it only raises the tokens, so stop all jobs first");
+    complain(texts.warning);
     if (!is_confirmed("nothing was changed")) {
       return static_cast<int>(ExitStatus::usage);
     }
   }
   const auto done = declare_restored(*above);
-  return done ? print(
-                    "tokens continue in a higher range; on PostgreSQL, the next acquire waits out "
-                    "max_timeout, and on S3 the longest timeout in use\n")
+  return done ? print("tokens continue in a higher range" + texts.next_wait + '\n')
               : failed_by(done.error());
 }
 

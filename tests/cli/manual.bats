@@ -137,6 +137,8 @@ hooks:" ]
   [[ $output == *fB124* && $output != *fB78* ]]
   run -0 sed -n '/^\.SH "EXIT STATUS"/,/^\.SH "SEE/p' "$PLACE/man/get-lock.1"
   [[ $output != *fB124* && $output == *fB78* ]]
+  run -0 sed -n '/^\.SH "EXIT STATUS"/,/^\.SH "SEE/p' "$PLACE/man/dex-lock-freeze.1"
+  [[ $output == *success* && $output != *'is held'* && $output != *remaining* ]]
 }
 
 @test "README and the pages about commands name options that exist" {

@@ -31,10 +31,10 @@ token_of_run() {
   [[ $stderr == *"can still create other locks on the old lock servers"*"--all"* ]]
   run -124 --separate-stderr dex-lock run --try job -- touch ran
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]
+  [[ $stderr == *"lock job has moved to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]
   run -1 --separate-stderr get-lock job
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3; configure this client to use"* ]]
+  [[ $stderr == *"moved to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3; configure this client to use"* ]]
   [ ! -e ran ]
   [ "$(with_new token_of_run)" = 3 ]
   run -0 dex-lock migrate --to new job
@@ -74,7 +74,7 @@ token_of_run() {
   release-lock --owner me job
   [ "$(status_of mover)" -eq 0 ]
   [ "$(status_of waiter)" -eq 124 ]
-  grep -q 'moved: to group' waiter.err
+  grep -q 'moved to group' waiter.err
   [ ! -e ran ]
 }
 

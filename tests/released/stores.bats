@@ -49,7 +49,7 @@ is_refused() {
 # What is closed stays closed, and says why.
 paused_and_moved() {
   wait_for "$PATIENCE" is_refused paused 'on hold: disk swap'
-  wait_for "$PATIENCE" is_refused moved 'moved: to group .*: dir:/srv/elsewhere'
+  wait_for "$PATIENCE" is_refused moved 'moved to group .*: dir:/srv/elsewhere'
 }
 
 @test "a store of the format lmdb 1" {

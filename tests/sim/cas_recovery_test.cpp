@@ -399,7 +399,7 @@ TEST_F(CasRecovery, AMovedLockStaysClosedWithoutItsKeyUntilItMovesBack) {
   Host& native = add_host(start_group(3));
   ASSERT_TRUE(migrate(host(), native));
   server.delete_lock("a");
-  EXPECT_TRUE(take(host()).error().text.contains("moved: to group"));
+  EXPECT_TRUE(take(host()).error().text.contains("moved to group"));
   ASSERT_TRUE(migrate(native, host()));
   const std::uint64_t first = next_token();
   EXPECT_GT(first, 1U);

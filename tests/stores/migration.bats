@@ -12,7 +12,7 @@ load ../lib/kept_state.bash
   last=$(DEXLOCK_CONF=$PLACE/before next_token job)
   on_new_host within "$PATIENCE" dex-lock migrate --from before --to conf job
   DEXLOCK_CONF=$PLACE/before run -124 next_token --try job
-  [[ $output == *"moved: to group"* ]]
+  [[ $output == *"moved to group"* ]]
   token=$(next_token --try job)
   [ "$token" -gt "$last" ]
   [ "$(dex-lock value job)" = 7 ]
@@ -23,7 +23,7 @@ load ../lib/kept_state.bash
   run -0 on_new_host within "$PATIENCE" dex-lock migrate --from conf --to after job
   if lacks groups; then [[ $output == *"remaining locks by name"* && $output != *--all* ]]; fi
   run -124 next_token --try job
-  [[ $output == *"moved: to group"* ]]
+  [[ $output == *"moved to group"* ]]
   [ "$(DEXLOCK_CONF=$PLACE/after next_token --try job)" -gt "$token" ]
   [ "$(DEXLOCK_CONF=$PLACE/after on_new_host dex-lock value job)" = 7 ]
 }

@@ -85,7 +85,7 @@ load ../lib/kept_state.bash
   outcome=$(latest_outcome staging)
   on_new_host dex-lock migrate --to "$other" staging
   run -124 on_new_host dex-lock run --try --as pipeline staging -- true
-  [[ $output == *"moved: to group"* ]]
+  [[ $output == *"moved to group"* ]]
   [ "$(DEXLOCK_CONF=$other latest_outcome staging)" = "$outcome" ]
   DEXLOCK_CONF=$other is_reserved_for_pipeline staging
 
