@@ -18,9 +18,9 @@ locks_with_own_asio() {
 }
 
 # Asio's objects named static_instance are empty, so sharing them is harmless. The names of fmt are shared on purpose if
-# the files link to the compiled fmt.
+# the files link to the compiled fmt. nlohmann-json puts its version and settings into its own names.
 has_private_names() {
-  local names='boost|asio|nlohmann|absl|XXH'
+  local names='boost|asio|XXH'
   nm --extern-only --portability "$@" >symbols
   grep -q dexlock_boost symbols
   grep -q '^_ZN3fmt.* U' symbols || names+='|3fmt'

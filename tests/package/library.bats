@@ -103,5 +103,5 @@ configure_project_with_git_copy() {
   on_new_host run -0 built/cron_job
   [[ $output == "making the report, token "* ]]
   on_new_host run -0 dex-lock history nightly-report
-  [[ $output == *cron_job* ]]
+  [[ $output == *released* ]]
 }
