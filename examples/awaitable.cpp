@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <dexlock/asio.hpp>
+#include <dexlock/client.hpp>
 #include <iostream>
 
 namespace {
@@ -19,10 +20,10 @@ net::awaitable<void> pause(milliseconds length) {
   co_await timer.async_wait(net::use_awaitable);
 }
 
-net::awaitable<void> example() {
+net::awaitable<void> example(dexlock::Client locks) {
   using namespace net::experimental::awaitable_operators;
   const dexlock::LeaseOptions options{.name = "index"};
-  auto lease = co_await dexlock::asio::acquire(options, net::use_awaitable);
+  auto lease = co_await dexlock::asio::acquire(locks, options, net::use_awaitable);
   if (!lease) {
     std::cerr << lease.error().text << '\n';
     co_return;
@@ -30,8 +31,8 @@ net::awaitable<void> example() {
   std::cout << "held with token " << (*lease)->token() << '\n';
 
   // A wait can be canceled. Here, a timer expires first and cancels it.
-  const auto second =
-      co_await (dexlock::asio::acquire(options, net::use_awaitable) || pause(milliseconds(100)));
+  const auto second = co_await (dexlock::asio::acquire(locks, options, net::use_awaitable) ||
+                                pause(milliseconds(100)));
   std::cout << (second.index() == 1 ? "the second one gave up\n" : "two holders!\n");
 
   const auto released = co_await dexlock::asio::release(std::move(*lease), std::chrono::seconds(5),
@@ -42,7 +43,12 @@ net::awaitable<void> example() {
 }  // namespace
 
 int main() {
+  const auto locks = dexlock::Client::connect();  // Uses the same servers as the dex-lock command.
+  if (!locks) {
+    std::cerr << locks.error().text << '\n';
+    return 1;
+  }
   net::io_context loop;
-  net::co_spawn(loop, example(), net::detached);
+  net::co_spawn(loop, example(*locks), net::detached);
   loop.run();
 }

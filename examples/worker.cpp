@@ -1,36 +1,61 @@
-// A worker that runs while it holds the lock, and stops before another client can acquire it.
+// A worker that runs while it holds the lock, and stops before another client can acquire it. It
+// keeps the lock in the application's own database:
+//
+//   DATABASE_URL=postgresql://app@db/app ./worker
 #include <chrono>
-#include <dexlock/lease.hpp>
+#include <condition_variable>
+#include <cstdlib>
+#include <dexlock/client.hpp>
 #include <iostream>
-#include <thread>
+#include <mutex>
+#include <stop_token>
 
-using std::chrono::milliseconds;
-using std::chrono::seconds;
+namespace {
+
+using namespace std::chrono_literals;
+
+// Stands in for any wait that a stop token can interrupt.
+void wait_for_mail(const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock guard(mutex);
+  std::condition_variable_any().wait_for(guard, stop, 10ms, [] { return false; });
+}
+
+int report(const std::string& problem) {
+  std::cerr << problem << '\n';
+  return 1;
+}
+
+}  // namespace
 
 int main() {
-  const auto lease = dexlock::Lease::acquire({
+  const char* url = std::getenv("DATABASE_URL");
+  if (url == nullptr) {
+    return report("set DATABASE_URL to a PostgreSQL URL, or to a list of lock servers");
+  }
+  const auto locks = dexlock::Client::connect({.servers = url});
+  if (!locks) {
+    return report(locks.error().text);
+  }
+  const auto acquired = locks->acquire({
       .name = "mail-queue",
-      .timeout = seconds(30),
-      .stop_timeout = seconds(5),  // time to finish the current step
+      .timeout = 30s,
+      .stop_timeout = 5s,  // This is the time to finish the current step.
       .on_wait =
           [](const dexlock::Waiting& waiting) { std::cerr << "waiting: " << waiting.why << '\n'; },
-      .on_lost = [](const std::string& why) { std::cerr << "lost: " << why << '\n'; },
   });
-  if (!lease) {
-    std::cerr << lease.error().text << '\n';
-    return 1;
+  if (!acquired) {
+    return report(acquired.error().text);
   }
-  std::jthread work([&lease = **lease](const std::stop_token& stop) {
-    for (int step = 1; step <= 3 && !stop.stop_requested() && lease.holds(); ++step) {
-      std::cout << "step " << step << " with token " << lease.token() << '\n';
-      std::this_thread::sleep_for(milliseconds(10));
+  dexlock::Lease& lease = **acquired;
+
+  for (int step = 1; step <= 3; ++step) {
+    wait_for_mail(lease.lost_token());
+    if (!lease.holds()) {
+      return report("lost: " + lease.loss());
     }
-  });
-  const std::stop_callback on_lost((*lease)->lost_token(), [&work] { work.request_stop(); });
-  work.join();
-  if (!(*lease)->holds()) {
-    return 1;
+    std::cout << "step " << step << " with token " << lease.token() << '\n';
   }
-  const auto released = (*lease)->release(seconds(5));
-  return released ? 0 : 1;
+  const auto released = lease.release(5s);
+  return released ? 0 : report(released.error().text);
 }

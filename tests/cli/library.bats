@@ -25,10 +25,22 @@ teardown() {
 
 @test "pkg-config: a program is compiled with what it prints, and finds the lock held" {
   compiled "$INSTALLED" -o bin/job
-  DEXLOCK_LOCAL=1 run -0 job
-  [ "$output" = "making the report, token 1" ]
   DEXLOCK_LOCAL=1 run -0 dex-lock run nightly-report -- job
-  [[ $output == "not now: "* ]]
+  [[ $output == "skipped: "* ]]
+  DEXLOCK_LOCAL=1 run -0 job
+  [ "$output" = "making the report, token 2" ]
+}
+
+@test "the cron job is skipped by a late host, and runs again on the next day" {
+  local at=$BATS_TEST_DIRNAME/../lib/at-time
+  export TZ=UTC
+  one_store
+  run -0 on_host punctual "$at" '2030-05-01 03:00:00' "$BUILT/cron_job"
+  [ "$output" = "making the report, token 1" ]
+  run -0 on_host late "$at" '2030-05-01 03:10:00' "$BUILT/cron_job"
+  [[ $output == "skipped: "* ]]
+  run -0 on_host late "$at" '2030-05-02 03:00:00' "$BUILT/cron_job"
+  [[ $output == "making the report, token "* ]]
 }
 
 @test "a program that lies elsewhere finds the plugins of the library that it is linked to" {
@@ -74,7 +86,8 @@ teardown() {
 
 @test "the worker, the semaphore and the coroutines do what they say" {
   export DEXLOCK_LOCAL=1
-  run -0 "$BUILT/worker"
+  DATABASE_URL="" run -1 "$BUILT/worker"
+  DATABASE_URL=dir:$PLACE/store run -0 "$BUILT/worker"
   [ "${lines[2]}" = "step 3 with token 1" ]
   run -0 "$BUILT/semaphore"
   [[ $output == "downloading; safe for "* ]]
@@ -103,4 +116,32 @@ until_file() {
   eventually grep -qx "leader: host2:80" "$PLACE/watch.out"
   touch "$PLACE/enough"
   [ "$(status_of one)$(status_of two)$(status_of watch)" = 000 ]
+}
+
+@test "a leader that loses its lock steps down, although its input stays open" {
+  one_store
+  mkfifo requests
+  beside leader sh -c 'exec "$@" <>requests' sh "$BUILT/election" lead host1:80
+  echo request >requests
+  eventually grep -qx "serving a request with token 1" leader.out
+  dex-lock break leader --token 1
+  [ "$(status_of leader)" = 1 ]
+  grep -q '^stepping down: the lock was taken away' leader.err
+}
+
+# bats test_tags=long
+@test "the guide's recipe runs once per tick, and its fixture gives each test new locks" {
+  local flags
+  # shellcheck disable=SC2016  # The backticks end a block of Markdown.
+  sed -nE '/^#include <(ctime|gtest.*)>/,/^```/{/^```/!p}' "$EXAMPLES/../docs/library.md" >guide.cpp
+  flags=$(PKG_CONFIG_PATH=$(dirname "$(find "$INSTALLED" -name dexlock.pc)") pkg-config --cflags --libs dexlock gtest_main)
+  # shellcheck disable=SC2086  # The flags are separate arguments.
+  g++ -std=c++23 -O0 -Wall -Wextra -Werror guide.cpp -o guide $flags
+  one_store
+  mkdir temporary
+  TZ=UTC TEST_TMPDIR=$PLACE/temporary/ run -0 --separate-stderr \
+    "$BATS_TEST_DIRNAME/../lib/at-time" '2030-05-01 00:00:00' ./guide --gtest_repeat=3
+  [ "$(grep -c 'PASSED.* 1 test' <<<"$output")" = 3 ]
+  [ -z "$stderr" ]
+  rmdir temporary
 }
