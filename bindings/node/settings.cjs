@@ -106,6 +106,9 @@ function currentDirectory() {
  * @returns {Settings}
  */
 function readSettings(given) {
+  if (given instanceof URL) {
+    throw badOptions("the servers must be a string; pass url.href instead of the URL object");
+  }
   /** @type {Record<string, unknown>} */
   const options = typeof given === "string" || Array.isArray(given) ? {servers: given} : {...Object(given)};
   const misspelled = Object.keys(options).find((option) => !OPTIONS.includes(option));

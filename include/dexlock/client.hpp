@@ -26,6 +26,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -47,22 +48,31 @@
 namespace dexlock {
 
 // Says where the locks are. Set `servers`, `config_dir` or both, or else set `local`. An empty
-// string is an error, so a missing setting never gives you local locks by accident.
+// string or a null pointer is an error, so a missing setting never gives you local locks.
 //
 // The variables DEXLOCK_SERVERS, DEXLOCK_CONF and DEXLOCK_LOCAL are ignored. A store's own
 // variables, such as PGHOST, AWS_PROFILE and KUBECONFIG, apply to all clients of the process.
 struct ClientOptions {
+  // An optional string that also accepts the result of std::getenv().
+  struct Text : std::optional<std::string> {
+    Text() = default;
+    Text(const char* text) : optional(text != nullptr ? text : "") {}
+    template <std::convertible_to<std::optional<std::string>> T>
+    requires(!std::convertible_to<T, const char*>) Text(T text) : optional(std::move(text)) {}
+  };
+
   // A store's URL, or lock servers separated by spaces. You get the same locks as a command that
   // has this text in DEXLOCK_SERVERS. Other configuration files, such as `options`, still apply.
-  std::optional<std::string> servers{};
+  // If your commands find them through DEXLOCK_CONF, pass that directory as `config_dir`.
+  Text servers{};
   // The only directory from which configuration files are read. Unless you set `servers`, it must
   // contain the file lock_servers.
-  std::optional<std::string> config_dir{};
+  Text config_dir{};
   // Selects local locks, which only exclude processes on this host with the same state directory.
   bool local = false;
   // The directory for local locks and for what this host has learned about servers. The default is
   // DEXLOCK_STATE, or the user's own directory. With `local`, it gives a test locks of its own.
-  std::optional<std::string> state_dir{};
+  Text state_dir{};
 };
 
 // A Client keeps its connections open, so create it once and reuse it. Copies are cheap and share
@@ -79,8 +89,9 @@ class DEXLOCK_API Client {
   // Checks the options, reads the configuration, and starts to connect in the background. It does
   // not wait, so the first request reports a server that is down or a password that is wrong.
   //
-  // The settings are fixed from now on, including the meaning of relative paths. To change them,
-  // create another Client. Each lease stays with the settings under which it was requested.
+  // The options and the configuration files are read only now. To change them, create another
+  // Client. Each lease stays with the settings under which it was requested. A store may read its
+  // own variables and files at any time, so write a complete URL, with absolute paths in it.
   [[nodiscard]] static Result<Client> connect(const ClientOptions& options);
 
   // Takes the settings from the environment and the configuration files instead. If they name no

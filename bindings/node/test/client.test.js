@@ -40,6 +40,7 @@ test("a missing or contradictory setting is never a local lock", async (t) => {
   ]) {
     assert.throws(() => new Client(options), {code: "bad_config"}, inspect(options));
   }
+  assert.throws(() => new Client(new URL("postgresql://localhost/app")), /pass url\.href/);
   for (const options of [{configDir: newDirectory()}, "# none"]) {
     await assert.rejects(open(t, options).withLock("x", () => {}), {code: "bad_config"});
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string_view>
 #include <utility>
@@ -53,13 +54,15 @@ Result<void> LocalFallback::check(const std::string& name) const {
 }
 
 std::optional<std::string> LocalFallback::warning() const {
-  if (uses_.empty()) {
+  const auto use =
+      std::ranges::find_if(uses_, [](const Use& one) { return !one.group.only_clients; });
+  if (use == uses_.end()) {
     return std::nullopt;
   }
   return fmt::format(
       "warning: no lock servers are configured, so this lock is local, although {} has used {} "
       "before | {}",
-      user_of(uses_.front()), servers_of(uses_.front()), kFallbackRemedy);
+      user_of(*use), servers_of(*use), kFallbackRemedy);
 }
 
 }  // namespace dexlock

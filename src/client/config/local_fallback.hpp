@@ -24,7 +24,7 @@ class LocalFallback {
 
   // Fails with bad_config if the lock `name` has been used on lock servers.
   [[nodiscard]] Result<void> check(const std::string& name) const;
-  // Returns a warning if lock servers have been used at all.
+  // Returns a warning if lock servers have been used at all, except by Clients that name them.
   [[nodiscard]] std::optional<std::string> warning() const;
 
  private:

@@ -151,8 +151,13 @@ bool HostMemory::has_stale_marker() const {
 
 // In a common file, two groups would erase each other's sightings of one lock name. Single tries
 // would then never take over from a dead holder.
+std::string HostMemory::client_seen_name(const std::string& list, const std::string& lock_file) {
+  return digest(list + lock_file);
+}
+
 std::string HostMemory::seen_name(const std::string& lock_file) const {
-  return of_client_ ? digest(group_file_.path().filename().native() + lock_file) : lock_file;
+  return of_client_ ? client_seen_name(group_file_.path().filename().native(), lock_file)
+                    : lock_file;
 }
 
 std::optional<std::string> HostMemory::group() const {

@@ -95,6 +95,9 @@ class HostMemory {
   [[nodiscard]] static StatePath client_marker(const StatePath& group_file);
   // Returns true if that file exists, and this caller is not such a Client.
   [[nodiscard]] bool has_stale_marker() const;
+  // Returns the name of such a Client's file in `seen`. `list` is the name of its group file.
+  [[nodiscard]] static std::string client_seen_name(const std::string& list,
+                                                    const std::string& lock_file);
 
   // Where the group that such a list led to is noted.
   [[nodiscard]] static StatePath group_file(const StatePath& state_dir, const std::string& servers);

@@ -102,7 +102,7 @@ std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::str
   for (const UsedGroup& group : saved) {
     const auto home = std::ranges::find(saved, final_group(paths, group.id), &UsedGroup::id);
     const UsedGroup& now = home != saved.end() ? *home : group;
-    if (!group.only_clients && !now.is_local && now.id != local_group) {
+    if (!now.is_local && now.id != local_group) {
       groups.emplace_back(group).servers = now.servers;
     }
   }
@@ -112,18 +112,22 @@ std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::str
 bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::string& name) {
   const std::string lock_file = key_file_name(name);
   bool moved = false;
+  std::vector<std::string> seen_names{lock_file};
   for (const StatePath& file : group.token_files) {
     const KnownTokens tokens(file);
     if (const auto token = tokens.find(lock_file); token && token->group == group.id) {
       return true;
     }
     moved = moved || tokens.has_moved(lock_file);
+    seen_names.push_back(HostMemory::client_seen_name(file.path().stem().native(), lock_file));
   }
   // No tokens are saved for etcd, and version 0.1.0 saved none. The group that this file names is
   // still correct after a reboot, unlike the rest of the file.
-  const auto seen = (paths.state() / "seen" / lock_file).read(kSeenFileBytesMax);
-  return !moved && ((seen && seen->contains("\ngroup " + group.id + ' ')) ||
-                    is_used_name(paths.state(), group.id, lock_file));
+  return !moved && std::ranges::any_of(seen_names, [&](const std::string& seen_name) {
+    const auto seen = (paths.state() / "seen" / seen_name).read(kSeenFileBytesMax);
+    return (seen && seen->contains("\ngroup " + group.id + ' ')) ||
+           is_used_name(paths.state(), group.id, seen_name);
+  });
 }
 
 Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,

@@ -28,8 +28,7 @@ struct UsedGroup {
                                                   const std::string& except = {});
 
 // Returns the groups whose locks are on lock servers now, including those that were migrated to
-// other servers. Each is returned with the servers that have its locks now. Groups that only
-// Clients have used are left out.
+// other servers. Each is returned with the servers that have its locks now.
 [[nodiscard]] std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths,
                                                        const std::string& local_group);
 

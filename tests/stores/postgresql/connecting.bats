@@ -148,6 +148,9 @@ waits_for_table() { # CLIENTS
   configured "$URL?colour=blue"
   run -78 get-lock job
   [[ $output == *'URL parameter "colour"'* ]]
+  configured "$URL?ssl=require"
+  run -78 get-lock job
+  [[ $output == *"replace it with sslmode"* ]]
   configured "$URL?password=x&schema=public"
   run -78 get-lock job
   [[ $output == *'URL parameter "schema"'*lock_schema=* ]]

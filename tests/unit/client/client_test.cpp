@@ -73,6 +73,8 @@ TEST_F(ClientTest, RefusesSettingsThatNameNoLocksWithoutBlamingAVariable) {
   write("file", "");
   const std::vector<ClientOptions> cases{{},
                                          {.servers = ""},
+                                         {.servers = std::getenv("UNSET_DATABASE_URL")},
+                                         {.local = true, .state_dir = nullptr},
                                          {.servers = " \n"},
                                          {.servers = "# comment"},
                                          {.servers = "", .local = true},
@@ -104,19 +106,20 @@ TEST_F(ClientTest, HoldsOneNameInSeveralGroupsAfterTheClientsAreGone) {
   EXPECT_THAT(warnings(), IsEmpty());
 }
 
-TEST_F(ClientTest, GuardsAgainstLocalLocksOnlyOnceTheEnvironmentHasNamedTheGroup) {
-  const auto allows_local_lock = [] {
+TEST_F(ClientTest, KeepsAnUnconfiguredCommandFromTakingItsNamesLocally) {
+  const auto fallback = [] {
     EXPECT_TRUE(Lease::wait_for_background(minutes(1)));
-    return ClientContext::load(ConfigPlaces()).value().admit("job").has_value();
+    return ClientContext::load(ConfigPlaces()).value().fallback;
   };
   const ClientOptions options{.config_dir = std::getenv("DEXLOCK_CONF")};
   EXPECT_TRUE(Client::connect(options)->acquire({.name = "job"}));
-  EXPECT_TRUE(allows_local_lock());
-  EXPECT_THAT(warnings(), IsEmpty());
+  EXPECT_FALSE(fallback().check("job"));
+  EXPECT_TRUE(fallback().check("other"));
+  EXPECT_FALSE(fallback().warning());
   EXPECT_TRUE(Lease::acquire({.name = "job"}));
-  EXPECT_FALSE(allows_local_lock());
+  EXPECT_TRUE(fallback().warning());
   EXPECT_TRUE(Client::connect(options)->acquire({.name = "job"}));
-  EXPECT_FALSE(allows_local_lock());
+  EXPECT_TRUE(fallback().warning());
 }
 
 TEST_F(ClientTest, KeepsTheSightingsOfEachGroup) {

@@ -57,6 +57,11 @@ Error parameter_error(const std::string& name, std::size_t after_secret) {
     return {Errc::bad_config, "the URL parameter " + name + " has an invalid value; write = as " +
                                   "%3D and % as %25"};
   }
+  if (name == "ssl") {  // Simply removing it could drop a requirement for TLS.
+    return {Errc::bad_config,
+            "libpq does not know the URL parameter \"ssl\"; replace it with sslmode, as in "
+            "sslmode=require"};
+  }
   const bool is_schema = name == "schema" || name == "currentSchema" || name == "search_path";
   if (after_secret > 0 && !is_schema && name != "pgbouncer") {
     return {Errc::bad_config, "libpq does not know parameter " + std::to_string(after_secret) +

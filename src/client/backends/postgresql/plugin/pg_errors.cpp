@@ -17,7 +17,8 @@ struct PgErrorRule {
 };
 
 constexpr const char* kPgCheckPassword =
-    "; check the user name, and put the password into ~/.pgpass or PGPASSWORD";
+    "; check the user name and the password, which comes from the URL, or else from PGPASSWORD, or "
+    "else from the password file (~/.pgpass by default)";
 constexpr const char* kPgAllowLogin =
     "; check the user name, and ask the database's administrator to allow this login";
 constexpr const char* kPgCorrectUrl = "; correct the URL or the PG* variables";
