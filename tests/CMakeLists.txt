@@ -141,7 +141,7 @@ function(bats_tests folder seconds)
     get_filename_component(name ${file} NAME_WE)
     set(name ${label}.${name})
     set(limit ${seconds})
-    if(name MATCHES "^(groups.reconfigure_large|groups.prune|released.jobs)$")
+    if(name MATCHES "^(groups.reconfigure_large|groups.prune|released.jobs|cli.schedule|cli.script_owners|shell_client.direct_mode)$")
       set(limit 5400)  # With DEXLOCK_LONG, these include their large cases.
     endif()
     # In the other sanitized parts, only the findings of the sanitizers count.

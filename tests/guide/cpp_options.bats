@@ -16,6 +16,7 @@ for path in sys.argv[1:]:
     with open(path, encoding="utf-8") as file:
         text = re.sub(r"//.*", "", file.read())
     for struct, body in re.findall(STRUCT, text, re.MULTILINE | re.DOTALL):
+        body = re.sub(r"^  struct .*?^  \};", "", body, flags=re.MULTILINE | re.DOTALL)  # A nested type is no member.
         for declaration in map(str.strip, body.split(";")):
             if declaration and not declaration.startswith(("enum ", "friend ", "using ")):
                 print(struct, re.split(r"[={]", declaration)[0].split()[-1])
