@@ -570,3 +570,16 @@ contend() {
   [ "$(wc -l <tokens)" -eq $((5 * trials)) ]
   sort -cnu tokens
 }
+
+# bats test_tags=long
+@test "a loss reports the server's error, even if the last try got no answer" {
+  echo s1 >conf/lock_servers
+  on a init-lock
+  on a get-lock x 30 0 2
+  # One try can log in more than once, so the server refuses five logins before it hangs.
+  : >s1/logins
+  before_login "[ \$(wc -l <$PLACE/s1/logins) -lt 5 ] || exec sleep 300"
+  touch s1/down
+  run -1 on a get-lock x 30 0 2
+  [[ $output == *lost:*'Connection refused'*'no answer'* ]]
+}
