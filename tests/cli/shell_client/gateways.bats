@@ -69,6 +69,20 @@ has_ended() {
   eventually has_ended "$(head -n 1 "$GATEWAYS/s1/hang")"
 }
 
+# bats test_tags=timed,long
+@test "the only gateway may take more than half of the remaining lease, but only while it is slow" {
+  echo s1 >"$CLIENT/conf/gateways"
+  client get-lock x 30
+  echo 11 >"$GATEWAYS/s1/slow"
+  client get-lock x 30
+  client get-lock x 30
+  rm "$GATEWAYS/s1/slow"
+  client get-lock x 30
+  touch "$GATEWAYS/s1/hang"
+  run -1 client get-lock x 30
+  [[ $output == *"s1: no answer within 7 s"* ]]
+}
+
 @test "every shell reads files with a byte order mark, carriage returns, comments and quotes" {
   printf '\357\273\277# Caf\303\251\r\n\r\n  %s # main\r\n' "$(<conf/lock_servers)" >"$CLIENT/conf/lock_servers"
   printf '\357\273\277# Don'\''t edit\r\t"s1:2222"' >"$CLIENT/conf/gateways"
