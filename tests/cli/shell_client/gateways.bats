@@ -70,17 +70,25 @@ has_ended() {
 }
 
 # bats test_tags=timed,long
-@test "the only gateway may take more than half of the remaining lease, but only while it is slow" {
+@test "the only gateway may use more than half of the remaining lease if its last reply was slow" {
   echo s1 >"$CLIENT/conf/gateways"
-  client get-lock x 30
-  echo 11 >"$GATEWAYS/s1/slow"
-  client get-lock x 30
-  client get-lock x 30
-  rm "$GATEWAYS/s1/slow"
-  client get-lock x 30
+  echo 8 >"$GATEWAYS/s1/slow"
+  for _ in 1 2 3; do
+    client get-lock x 27 0 4
+  done
+}
+
+# bats test_tags=timed,long
+@test "the only gateway gets a third try after two connections have hung" {
+  echo s1 >"$CLIENT/conf/gateways"
+  client get-lock x 22
   touch "$GATEWAYS/s1/hang"
-  run -1 client get-lock x 30
-  [[ $output == *"s1: no answer within 7 s"* ]]
+  beside renewal env "${CLIENT_ENV[@]}" sh "$SHELL_CLIENT/get-lock" x 22
+  eventually test -s "$GATEWAYS/s1/hang"
+  : >"$GATEWAYS/s1/hang"
+  eventually test -s "$GATEWAYS/s1/hang"
+  rm "$GATEWAYS/s1/hang"
+  [ "$(status_of renewal)" -eq 0 ]
 }
 
 @test "every shell reads files with a byte order mark, carriage returns, comments and quotes" {
