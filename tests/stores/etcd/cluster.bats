@@ -96,7 +96,7 @@ change_is_notified() {
 
 # Looks at intervals are half a second apart and more: of twenty hand-overs one by one, each would take
 # a quarter of a second on the average. This measurement needs a machine that is not overloaded.
-# bats test_tags=long
+# bats test_tags=long,timed
 @test "who waits is told, not found at the next look" {
   for i in 1 2; do
     # shellcheck disable=SC2016

@@ -51,7 +51,7 @@ struct SharedEngineTest : ::testing::Test {
   }
 };
 
-TEST_F(SharedEngineTest, ServesAllLeasesOfAProcess) {
+TEST_F(SharedEngineTest, Timed_ServesAllLeasesOfAProcess) {
   const auto first = held("first");
   const std::size_t with_one = threads();
   std::vector<std::unique_ptr<Lease>> more;
