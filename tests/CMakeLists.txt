@@ -22,8 +22,12 @@ function(gtest_program name label directory seconds)
     target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
   endif()
   if(DEXLOCK_SANITIZE)
+    set(limit 900)
+    if(name STREQUAL "client")
+      set(limit 5400)  # With DEXLOCK_LONG, the login model runs 1,500 simulations.
+    endif()
     # A program with sanitizers takes longer to start than most tests take to run, so the tests share one process.
-    planned_test(${label}.${name} ${label} 900 COMMAND $<TARGET_FILE:${program}> FILES ${sources})
+    planned_test(${label}.${name} ${label} ${limit} COMMAND $<TARGET_FILE:${program}> FILES ${sources})
   else()
     planned_gtests(${label}.${name} ${label} ${seconds} ${program}
                    */kubernetes:*/s3:ScheduledYear.*:${whole_years}:${injected_bugs}:${tools_in_other_shells} ${sources})
