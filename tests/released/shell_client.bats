@@ -1,4 +1,4 @@
-# The shell clients of 0.4.0, 0.5.0 and 0.6.0, and the files that they left on a client, a gateway and a native server.
+# The shell clients of 0.4.0 to 0.7.0, and the files that they left on a client, a gateway and a native server.
 #
 # In each sample, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
 # to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
@@ -83,6 +83,16 @@ replay_replies() {
   check_released_client
 }
 
+@test "the client of 0.7.0 acquires, transfers and releases through today's gateways" {
+  use_sample 4
+  check_released_client
+}
+
+@test "holds of 0.7.0 continue after the client and its gateways are upgraded" {
+  use_sample 4
+  check_upgraded_holds
+}
+
 @test "holds of 0.4.0 continue after the client and its gateways are upgraded" {
   use_sample 1
   check_upgraded_holds
@@ -145,10 +155,10 @@ replay_replies() {
 }
 
 # The sample has three stores, and the state of the owner "script", which holds "held" and has released "db/main".
-@test "the stores and the hold of the direct mode of 0.6.0 continue after the upgrade" {
+check_direct_sample() { # NUMBER HOLDER
   local server
-  tar -xzf "$BATS_TEST_DIRNAME/direct-1.tar.gz" --no-same-owner
-  SAMPLE=$PLACE/direct-1
+  tar -xzf "$BATS_TEST_DIRNAME/direct-$1.tar.gz" --no-same-owner
+  SAMPLE=$PLACE/direct-$1
   for server in s1 s2 s3; do
     mkdir "$server"
     mv "$SAMPLE/$server" "$server/.dex-lock"
@@ -159,11 +169,19 @@ replay_replies() {
   CLIENT_ENV+=("LOCAL_SERVERS=$PLACE" "DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server")
   # This call has no saved state, so it reads everything from the stores.
   run -1 client get-lock --verbose --owner rival held 600 0 60
-  [[ $output == *'held by root@web1 pid 15221 gen.sh, token 2'* ]]
+  [[ $output == *"held by root@web1 $2, token 2"* ]]
   mv "$CLIENT/saved-state" state-of-rival
   restore_client_state
   [ "$(get held)" = 2 ]
   [ "$(get db/main)" = 4 ]
   client release-lock held
   [ "$(client get-lock --print-token --owner rival held 600 0 60)" = 3 ]
+}
+
+@test "the stores and the hold of the direct mode of 0.6.0 continue after the upgrade" {
+  check_direct_sample 1 'pid 15221 gen.sh'
+}
+
+@test "the stores and the hold of the direct mode of 0.7.0 continue after the upgrade" {
+  check_direct_sample 2 'pid 4543 bash'
 }
