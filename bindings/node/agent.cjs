@@ -54,6 +54,7 @@ class Agent {
   /** @type {Promise<void>} */
   #exit;
   #needsLocal;
+  #namesGroup;
   /** @type {AgentEvent | undefined} */
   #refusal; // This is the answer to every request if the agent is too old for the settings.
   /** @type {Socket | null | undefined} */
@@ -74,6 +75,7 @@ class Agent {
   constructor(settings) {
     this.variables = settings ? undefined : new StartVariables();
     this.#needsLocal = settings?.env.DEXLOCK_LOCAL === "1";
+    this.#namesGroup = (settings ? settings.env.DEXLOCK_AGENT_GROUP : process.env.DEXLOCK_GROUP) !== undefined;
     // Bun's pipes to a child cannot be detached from the event loop, so a program would never exit.
     if (process.versions.bun !== undefined) {
       throw new DexLockError(
@@ -106,8 +108,8 @@ class Agent {
     if (!isMainThread) {
       process.off("beforeExit", Agent.#reapAll).once("beforeExit", Agent.#reapAll);
     }
-    if (this.#needsLocal) {
-      this.#input?.cork(); // Version 0.2.0 would send the requests to the configured servers.
+    if (this.#needsLocal || this.#namesGroup) {
+      this.#input?.cork(); // An older agent would ignore the setting, and could use the wrong servers.
     }
     this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
     this.#output?.on("error", () => {}).on("close", () => {
@@ -309,9 +311,10 @@ class Agent {
       if (event.protocol !== PROTOCOL) {
         this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
       } else if (this.#needsLocal && /^0\.[12]\./.test(event.version)) {
-        const text = "a Client with local locks needs a dex-lock program newer than 0.2.0; upgrade it";
-        this.#refusal = {event: "refused", error: "bad_config", text};
-        this.#kill(text);
+        this.#refuse("a Client with local locks needs a dex-lock program newer than 0.2.0; upgrade it");
+      } else if (this.#namesGroup && !event.checks_group) {
+        const setting = this.variables ? "DEXLOCK_GROUP" : "the option 'group'";
+        this.#refuse(`${setting} needs a dex-lock program of version 0.8.0 or later; upgrade it`);
       } else {
         this.#input?.uncork();
         this.variables?.watch(event.variables ?? []);
@@ -325,6 +328,12 @@ class Agent {
     } else {
       this.#told.get(event.id ?? event.line)?.(event); // The refusal of an unparsable line has no ID.
     }
+  }
+
+  /** @param {string} text */
+  #refuse(text) {
+    this.#refusal = {event: "refused", error: "bad_config", text};
+    this.#kill(text);
   }
 
   /**

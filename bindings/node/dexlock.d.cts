@@ -13,6 +13,8 @@ export interface ClientOptions {
   local?: boolean;
   /** The directory for local locks and saved state, like DEXLOCK_STATE. */
   stateDir?: string;
+  /** The ID of the group that the servers must belong to, as `dex-lock doctor` prints it. */
+  group?: string;
   /** Variables for this client only, such as PGPASSFILE, AWS_PROFILE or KUBECONFIG. */
   env?: Readonly<Record<string, string>>;
 }

@@ -10,6 +10,7 @@ const {DexLockError} = require("./errors.cjs");
 
 const OPTION_OF_VARIABLE = new Map([
   ["DEXLOCK_SERVERS", "servers"], ["DEXLOCK_CONF", "configDir"], ["DEXLOCK_LOCAL", "local"], ["DEXLOCK_STATE", "stateDir"],
+  ["DEXLOCK_GROUP", "group"],
 ]);
 const OPTIONS = [...OPTION_OF_VARIABLE.values(), "env"];
 
@@ -71,7 +72,7 @@ function environmentWith(given = {}) {
   }
   const replaced = Object.keys(given).map(awsGroup).filter(Boolean);
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) =>
-    !/^DEXLOCK_(SERVERS|CONF|LOCAL)$/.test(name) && !replaced.includes(awsGroup(name))));
+    !/^DEXLOCK_(SERVERS|CONF|LOCAL|GROUP|AGENT_GROUP)$/.test(name) && !replaced.includes(awsGroup(name))));
   for (const [name, value] of Object.entries(given)) {
     if (!/^[^=\0]+$/.test(name)) {
       throw badOptions("a name in 'env' is empty or contains '=' or NUL; write {NAME: value}");
@@ -128,6 +129,9 @@ function readSettings(given) {
   }
   if ("stateDir" in options) {
     env.DEXLOCK_STATE = directory("stateDir", options.stateDir);
+  }
+  if ("group" in options) {
+    env.DEXLOCK_AGENT_GROUP = requiredText("the option 'group'", options.group);
   }
   const {local = false} = options;
   if (typeof local !== "boolean") {

@@ -6,6 +6,7 @@ const {warn} = require("./options.cjs");
 
 const COMMON_VARIABLES = [
   "DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME", "XDG_CONFIG_HOME",
+  "DEXLOCK_GROUP",
 ];
 
 class StartVariables {

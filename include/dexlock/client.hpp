@@ -50,8 +50,8 @@ namespace dexlock {
 // Says where the locks are. Set `servers`, `config_dir` or both, or else set `local`. An empty
 // string or a null pointer is an error, so a missing setting never gives you local locks.
 //
-// The variables DEXLOCK_SERVERS, DEXLOCK_CONF and DEXLOCK_LOCAL are ignored. A store's own
-// variables, such as PGHOST, AWS_PROFILE and KUBECONFIG, apply to all clients of the process.
+// The variables DEXLOCK_SERVERS, DEXLOCK_CONF, DEXLOCK_LOCAL and DEXLOCK_GROUP are ignored. A
+// store's own variables, such as PGHOST and KUBECONFIG, apply to all clients of the process.
 struct ClientOptions {
   // An optional string that also accepts the result of std::getenv().
   struct Text : std::optional<std::string> {
@@ -93,6 +93,11 @@ class DEXLOCK_API Client {
   // Client. Each lease stays with the settings under which it was requested. A store may read its
   // own variables and files at any time, so write a complete URL, with absolute paths in it.
   [[nodiscard]] static Result<Client> connect(const ClientOptions& options);
+
+  // Also names the group that the servers must belong to, by the ID that `dex-lock doctor` prints.
+  // Requests fail with bad_config if the servers are empty or belong to another group.
+  [[nodiscard]] static Result<Client> connect(const ClientOptions& options,
+                                              const ClientOptions::Text& group);
 
   // Takes the settings from the environment and the configuration files instead. If they name no
   // servers, the locks are local. Calls without a Client, such as Lease::acquire(), share its

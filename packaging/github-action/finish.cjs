@@ -49,8 +49,8 @@ async function finishWith(claim, env, began) {
  * @param {Claim} claim
  */
 async function finish(claim) {
-  const {PATH, DEXLOCK_CONF, DEXLOCK_LOCAL, DEXLOCK_SERVERS} = claim.env;
-  const current = {...process.env, PATH, DEXLOCK_CONF, DEXLOCK_LOCAL, DEXLOCK_SERVERS};
+  const {PATH, DEXLOCK_CONF, DEXLOCK_GROUP, DEXLOCK_LOCAL, DEXLOCK_SERVERS} = claim.env;
+  const current = {...process.env, PATH, DEXLOCK_CONF, DEXLOCK_GROUP, DEXLOCK_LOCAL, DEXLOCK_SERVERS};
   const began = Date.now();
   const deadline = performance.now() + RELEASE_LIMIT_MS;
   for (;;) {

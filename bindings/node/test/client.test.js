@@ -195,7 +195,19 @@ test("passwords are not printed or inherited", async (t) => {
   });
 });
 
-test("an agent that would ignore `local` receives no request", async (t) => {
+test("a client checks its own group and no other", async (t) => {
+  const servers = `dir:${newDirectory()}/store`;
+  process.env.DEXLOCK_GROUP = "other";
+  const unnamed = open(t, servers);
+  delete process.env.DEXLOCK_GROUP;
+  await (await unnamed.lock("x")).release();
+  const refusal = await open(t, {servers, group: "other"}).lock("x").catch((error) => error);
+  const [, group] = /option group names group other.* belongs to group (\w+)/.exec(refusal.message);
+  await (await open(t, {servers, group}).lock("x")).release();
+  assert.throws(() => new Client({servers, group: undefined}), {code: "bad_config"});
+});
+
+test("an agent that would ignore `local` or `group` receives no request", async (t) => {
   const old = join(newDirectory(), "dex-lock");
   writeFileSync(old, `#!/bin/bash
     read -rt 0.2 && touch "$0.asked"
@@ -204,5 +216,7 @@ test("an agent that would ignore `local` receives no request", async (t) => {
   `, {mode: 0o755});
   const client = open(t, {local: true, env: {DEXLOCK_PROGRAM: old}});
   await assert.rejects(client.lock("x"), {code: "bad_config", message: /newer than 0.2.0/});
+  const named = open(t, {...onServers(), group: "abc", env: {DEXLOCK_PROGRAM: old}});
+  await assert.rejects(named.lock("x"), {code: "bad_config", message: /0.8.0 or later/});
   assert.ok(!existsSync(`${old}.asked`));
 });

@@ -26,7 +26,8 @@ class Client(Calls):
 
     def __init__(self, servers: Union[str, Sequence[str]] = OMITTED, *,
                  config_dir: Union[str, os.PathLike[str]] = OMITTED, local: bool = False,
-                 state_dir: Union[str, os.PathLike[str]] = OMITTED, env: Optional[Mapping[str, str]] = None) -> None:
+                 state_dir: Union[str, os.PathLike[str]] = OMITTED, env: Optional[Mapping[str, str]] = None,
+                 group: str = OMITTED) -> None:
         """Pass `servers`, `config_dir` or `local`. None or an empty value raises Error. No server is contacted yet.
 
         servers      The lock servers, as in DEXLOCK_SERVERS or as a list.
@@ -34,8 +35,9 @@ class Client(Calls):
         local        Selects local locks, which exclude only the processes that use the same state directory.
         state_dir    The directory for this host's saved state and local locks.
         env          Environment variables for this client alone, such as PGPASSWORD, AWS_PROFILE or KUBECONFIG.
+        group        The ID of the group that the servers must belong to, as `dex-lock doctor` prints it.
         """
-        self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env))
+        self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env, group))
 
     if TYPE_CHECKING:  # Type checkers then know the options.
         lock: Type[Lock]

@@ -37,6 +37,10 @@ def choose_program(settings: Optional[Settings] = None) -> Program:
     if settings is not None and ("DEXLOCK_LOCAL", "1") in settings:
         if str((_probe(program.path) or {}).get("version")).startswith("0.2."):  # It would use configured servers.
             raise Error("local=True needs a dex-lock program newer than 0.2.0; upgrade " + program.path, "bad_config")
+    names_group = "DEXLOCK_GROUP" in os.environ if settings is None else "DEXLOCK_AGENT_GROUP" in dict(settings)
+    if names_group and not (_probe(program.path) or {}).get("checks_group"):
+        raise Error("%s needs a dex-lock program of version 0.8.0 or later; upgrade %s"
+                    % ("DEXLOCK_GROUP" if settings is None else "the option group", program.path), "bad_config")
     return program
 
 

@@ -13,7 +13,7 @@ from ._handlers import reraise_if_from_handler
 from ._settings import current_environment
 
 COMMON_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME",
-                    "XDG_CONFIG_HOME")
+                    "XDG_CONFIG_HOME", "DEXLOCK_GROUP")
 WARNING = """dex-lock: warning: %s has changed since this program's first call to dexlock, and the change is ignored
   the program keeps its earlier locks and credentials, so a program with the new value may hold the same locks
   set the variable before the first call, or create a dexlock.Client with the new settings

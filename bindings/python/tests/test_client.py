@@ -222,6 +222,25 @@ atexit.register(lambda: print([lock.store_value("still held") for lock in held])
         os.environ["DEXLOCK_PROGRAM"] = str(program)
         self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", self.local().lock("x").acquire)
 
+    def test_a_client_checks_its_own_group_and_no_other(self):
+        servers = "dir:%s/named" % self.place
+        with mock.patch.dict(os.environ, DEXLOCK_GROUP="other", DEXLOCK_AGENT_GROUP="other"):
+            with self.client(servers).lock("x"):
+                pass
+        with self.assertRaisesRegex(dexlock.Error, "option group names group other") as refusal:
+            self.client(servers, group="other").lock("x").acquire()
+        with self.client(servers, group=str(refusal.exception).split("belongs to group ")[1][:24]).lock("x"):
+            pass
+        self.assertRaisesRegex(dexlock.Error, "group is empty", dexlock.Client, servers, group=None)
+
+    def test_a_group_is_refused_with_an_agent_that_would_ignore_it(self):
+        program = self.place / "old-agent"
+        program.write_text("""#!/bin/sh\necho '{"event":"hello","protocol":1,"version":"0.7.0"}'\n""")
+        program.chmod(0o755)
+        os.environ["DEXLOCK_PROGRAM"] = str(program)
+        client = self.client(config_dir=self.place, group="abc")
+        self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", client.lock("x").acquire)
+
     def test_the_fixture_of_the_readme_gives_each_test_its_own_locks(self):
         names = {}
         with mock.patch.dict(sys.modules, pytest=mock.Mock(fixture=lambda function: function)):

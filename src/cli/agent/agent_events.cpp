@@ -84,7 +84,8 @@ std::string hello_event(const std::string& version, const std::vector<std::strin
   hello.add("event", "hello")
       .add("protocol", kProtocol)
       .add("version", version)
-      .add("pid", ::getpid());
+      .add("pid", ::getpid())
+      .add("checks_group", true);
   if (!variables.empty()) {
     hello.add_json("variables", json_strings(variables));
   }

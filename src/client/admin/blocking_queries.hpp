@@ -22,12 +22,7 @@ class BlockingQueries : public ServerQueries {
   // used as it stands. `pool` lends SSH connections, unless it is null.
   BlockingQueries(Runtime& runtime, Config config, std::optional<HostMemory> memory,
                   const QueryLimits& limits, ConnectionPool* pool = nullptr)
-      : ServerQueries(runtime,
-                      {.config = std::move(config),
-                       .remembered_group = memory ? memory->group() : std::nullopt,
-                       .link_state = memory ? memory->link_state() : StatePath(),
-                       .pool = pool},
-                      limits),
+      : ServerQueries(runtime, options_of(std::move(config), memory, pool), limits),
         memory_(std::move(memory)) {
     repeat_reads();
   }
@@ -87,6 +82,15 @@ class BlockingQueries : public ServerQueries {
   }
 
  private:
+  static ClusterOptions options_of(Config listed, const std::optional<HostMemory>& memory,
+                                   ConnectionPool* pool) {
+    auto expected = memory ? listed.expected_group(memory->group()) : std::nullopt;
+    return {.config = std::move(listed),
+            .remembered_group = std::move(expected),
+            .link_state = memory ? memory->link_state() : StatePath(),
+            .pool = pool};
+  }
+
   std::optional<HostMemory> memory_;
   std::atomic<bool> stopped_ = false;
 };

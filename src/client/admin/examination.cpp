@@ -21,6 +21,7 @@
 #include "client/admin/lost_servers.hpp"
 #include "client/admin/round_limit_check.hpp"
 #include "client/admin/server_sights.hpp"
+#include "client/config/named_group.hpp"
 #include "client/host/clock_rate.hpp"
 #include "client/host/host_memory.hpp"
 #include "protocol/lease/timing.hpp"
@@ -163,6 +164,9 @@ class ServersExamination {
            .check = "majority",
            .text = is_rejected() ? kRejectedClientVerdict : sight_.verdict(),
            .remedy = queries_.assembly().lost_majority()});
+    if (queries_.assembly().group() && sight_.usable && !queries_.config().embedded_default) {
+      tell_(examine_named_group(queries_.config(), sight_.group));
+    }
   }
 
   void tell_members() const {

@@ -14,6 +14,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/present_group.hpp"
+#include "client/config/named_group.hpp"
 #include "client/host/used_groups.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/quorum.hpp"
@@ -138,6 +139,7 @@ Result<Reopening> reopen_reachable(Runtime& runtime, const ClientContext& contex
   if (!group) {
     return Reopening{.failures = unreachable};
   }
+  TRY(check_named_group(context.config, group->id));
   Reopening done = reopen_servers(current, *group);
   std::ranges::copy(unreachable, std::back_inserter(done.failures));
   if (current.size() < group->members.size()) {

@@ -11,6 +11,7 @@
 
 #include "base/try.hpp"
 #include "client/config/local_fallback.hpp"
+#include "client/config/named_group.hpp"
 #include "client/host/used_groups.hpp"
 #include "protocol/record/quorum.hpp"
 
@@ -226,7 +227,7 @@ class GroupSearch {
     servers_ = std::make_unique<BlockingQueries>(runtime_, config_, std::nullopt, kPlanningLimits);
     servers_->connect();
     learn(*servers_);
-    return {};
+    return id_.empty() ? Result<void>() : check_named_group(config_, id_);
   }
 
   void learn(const BlockingQueries& servers) {

@@ -23,6 +23,7 @@
 #include "client/admin/present_group.hpp"
 #include "client/admin/sealed_cleanup.hpp"
 #include "client/config/client_context.hpp"
+#include "client/config/named_group.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/engine/engine_handle.hpp"
 #include "client/ops/blocking_engine.hpp"
@@ -200,6 +201,9 @@ class MemberChange final : public Reconfiguration {
     TRY(all_answer());
     // Locks may be unavailable right now, so this comes before any wait for other servers.
     const auto latest = group_of_new_list(target_);
+    if (latest && *latest) {
+      TRY(check_named_group(context_.config, (*latest)->id));
+    }
     if (latest && *latest && !all_vote_in(target_, **latest) &&
         complete_earlier(**latest, completed)) {
       return false;

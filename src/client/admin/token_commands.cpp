@@ -9,6 +9,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/external_store.hpp"
 #include "client/admin/member_change.hpp"
+#include "client/config/named_group.hpp"
 #include "protocol/wire/where.hpp"
 
 namespace dexlock {
@@ -65,6 +66,9 @@ Result<void> raise_restored_epoch(Runtime& runtime, const ClientContext& context
   BlockingQueries store(runtime, context.config, std::nullopt, kRaiseLimits);
   store.connect();
   const auto& group = store.assembly().group();
+  if (group) {
+    TRY(check_named_group(context.config, group->id));
+  }
   if (store.server(0).connected && above == 0) {
     return fail(Errc::bad_config, store.server(0).shown +
                                       ": a restored cluster does not know its latest tokens; pass "
@@ -102,9 +106,9 @@ Result<void> raise_recreated_group(Runtime& runtime, const ClientContext& contex
   return raise_epoch(runtime, context, Epoch{(above >> kTokenCountBits) + 2});
 }
 
-// Runs `change` on a link of its own, which creates the table if it is missing, and ignores which
-// group this host remembers. `check` can refuse the store after the handshake.
-Result<void> change_root_key(Runtime& runtime, const Config& config,
+// Runs `change` on a link of its own, which ignores the group that this host remembers. It creates
+// a missing table unless `use` forbids that. `check` can refuse the store after the handshake.
+Result<void> change_root_key(Runtime& runtime, const Config& config, const ServerLinkUse& use,
                              const std::function<Result<void>(const ServerIdentity&)>& check,
                              const std::function<AdminResult<void>(ExternalAdmin&)>& change) {
   std::optional<ServerIdentity> identity;
@@ -121,11 +125,14 @@ Result<void> change_root_key(Runtime& runtime, const Config& config,
        .on_down = give_up,
        .on_silent = give_up,
        .call_delay = std::make_shared<ReplyDelay>(kDatabaseCallLimit / ReplyDelay::kTolerance)},
-      {});
+      use);
   link->open();
   wait([&identity] { return identity.has_value(); });
   if (lost) {
     return std::unexpected(*lost);
+  }
+  if (identity->active) {
+    TRY(check_named_group(config, *identity->active));
   }
   TRY(check(*identity));
   if (const auto done = change(*link->admin(wait)); !done) {
@@ -153,9 +160,9 @@ Result<void> declare_restored(Runtime& runtime, const ClientContext& context, st
                                         "; give the highest token that has been granted");
   }
   // If the backup is older than the table, the group continues under the ID that hosts remember.
-  const std::string group = context.memory.group().value_or("");
+  const std::string group = context.config.expected_group(context.memory.group()).value_or("");
   return change_root_key(
-      runtime, context.config, [](const ServerIdentity&) { return Result<void>(); },
+      runtime, context.config, {}, [](const ServerIdentity&) { return Result<void>(); },
       [&](ExternalAdmin& admin) {
         return admin.declare_restored({above}, is_id_text(group) ? group : "");
       });
@@ -180,15 +187,18 @@ Result<void> change_failover_settings(Runtime& runtime, const ClientContext& con
                   "for the steps to recover");
     }
     // A mistyped URL must not make the operator think that a declaration has been withdrawn.
-    const auto remembered = context.memory.group();
+    const auto remembered = context.config.expected_group(context.memory.group());
     if (remembered ? remembered != found.active : !found.active && settings.lossless == false) {
       return fail(Errc::bad_config,
-                  "the table at this URL has no locks, or not the ones that this host has used; "
-                  "check the URL with dex-lock doctor");
+                  "the table at this URL has no locks, or not the ones that " +
+                      (context.config.group ? context.config.group->origin + " names"
+                                            : "this host has used") +
+                      "; check the URL with dex-lock doctor");
     }
     return {};
   };
-  return change_root_key(runtime, context.config, check,
+  return change_root_key(runtime, context.config, {.must_exist = context.config.group.has_value()},
+                         check,
                          [&](ExternalAdmin& admin) { return admin.change_settings(settings); });
 }
 

@@ -29,6 +29,7 @@ std::vector<std::string> usual_list() {
   ConfigPlaces places = standard_config_places();
   places.explicit_dir.reset();
   places.servers.reset();
+  places.group.reset();
   const auto config = load_config(places);
   return config && !config->embedded_default ? shown_names(*config) : std::vector<std::string>();
 }

@@ -89,8 +89,11 @@ std::shared_ptr<const LeaseContext> with_this_holder(ClientContext context) {
 
 Result<Client> Client::connect() { return ClientState::connect(standard_config_places()); }
 
-Result<Client> Client::connect(const ClientOptions& options) {
-  TRY_ASSIGN(const auto places, places_of_client(options));
+Result<Client> Client::connect(const ClientOptions& options) { return connect(options, {}); }
+
+Result<Client> Client::connect(const ClientOptions& options, const ClientOptions::Text& group) {
+  TRY_ASSIGN(auto places, places_of_client(options));
+  places.group = group;
   return ClientState::connect(places);
 }
 

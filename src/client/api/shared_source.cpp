@@ -44,15 +44,12 @@ std::string surroundings() {
   std::string all;
   all.reserve(kUsualBytes);
   append(all, ::geteuid());
-  constexpr std::array<std::string_view, 9> kNames{"DEXLOCK_CONF=",
-                                                   "DEXLOCK_SERVERS=",
-                                                   "DEXLOCK_LOCAL=",
-                                                   "DEXLOCK_STATE=",
-                                                   "HOME=",
-                                                   "XDG_CONFIG_HOME=",
-                                                   "DEXLOCK_SERVICE_ACCOUNT_DIR=",
-                                                   "KUBECONFIG=",
-                                                   "PG"};
+  constexpr std::array<std::string_view, 10> kNames{
+      "DEXLOCK_CONF=",    "DEXLOCK_GROUP=",
+      "DEXLOCK_SERVERS=", "DEXLOCK_LOCAL=",
+      "DEXLOCK_STATE=",   "HOME=",
+      "XDG_CONFIG_HOME=", "DEXLOCK_SERVICE_ACCOUNT_DIR=",
+      "KUBECONFIG=",      "PG"};
   static constexpr ByteSet kInitials("DHKPX");
   // One pass is much cheaper than a getenv() for each name.
   for (char** next = own_environment(); next != nullptr && *next != nullptr; ++next) {

@@ -44,6 +44,12 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
       needs_migration ? "migrate --help" : "reconfigure");
 }
 
+// What this host has saved is then about a group that the operator has replaced.
+bool names_another_group(const ClientContext& context) {
+  const auto saved = context.config.group ? context.memory.group() : std::nullopt;
+  return saved && !context.config.names_group(saved);
+}
+
 }  // namespace
 
 Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
@@ -83,7 +89,8 @@ Result<void> ClientContext::admit(const std::string& name) const {
 
 Config ClientContext::present_config() const {
   Config present = config;
-  if (const auto members = memory.members().instead_of_listed()) {
+  if (const auto members = memory.members().instead_of_listed();
+      members && !names_another_group(*this)) {
     present.servers = parse_server_entries(*members).value_or(config.servers);
   }
   return present;
@@ -96,6 +103,14 @@ Result<std::vector<std::string>> ClientContext::remember(const ReachedGroup& rea
   }
   if (reached.formed && is_single_network_address(config)) {
     warnings.push_back(single_server_warning(config.servers.front()));
+  }
+  if (config.group && !config.names_group(reached.group.id)) {  // Only --new-group gets this far.
+    warnings.push_back(
+        fmt::format("the lock servers have group {0}, but {1} names group {2}, so other commands "
+                    "will refuse them | replace that ID with {0} on every client",
+                    reached.group.id, config.group->origin, config.group->id));
+  } else if (names_another_group(*this)) {
+    memory.forget_former();
   }
   TRY(memory.remember_group(reached.group, reached.moved));
   note_cluster_use(*this);

@@ -20,6 +20,7 @@
 #include "client/backends/postgresql/store_url.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/config/config_places.hpp"
+#include "client/config/named_group.hpp"
 #include "client/host/local_paths.hpp"
 #include "client/host/who_text.hpp"
 #include "os/config_file.hpp"
@@ -252,6 +253,7 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts, const Conf
   if (texts.options) {
     TRY(parse_options(dir / "options", *texts.options, config));
   }
+  TRY_ASSIGN(config.group, read_named_group(config.source, places));
   TRY(check_servers_suit(dir, config));
   add_warnings(config);
   return config;
@@ -259,6 +261,7 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts, const Conf
 
 // Without a configuration, the only server is this user's own store on this machine.
 Result<Config> embedded_config(const ConfigPlaces& places) {
+  TRY(refuse_local_group(places));
   TRY_ASSIGN(const auto paths, local_paths_for(places));
   if (paths.read_only_dir) {
     return fail(Errc::io,
@@ -326,6 +329,9 @@ bool servers_alone_select_locks(const ConfigPlaces& places) {
 // Another user's home is skipped only if nothing in it could select other locks.
 Result<ConfigTexts> search_directory(const path& dir, const ConfigPlaces& places) {
   auto texts = read_texts(dir, false);
+  if (texts && texts->is_empty() && !places.servers) {
+    TRY(refuse_stray_group(dir));
+  }
   const auto foreign = !texts && dir == places.user_dir ? foreign_home_error(places) : std::nullopt;
   if (!foreign) {
     return texts;

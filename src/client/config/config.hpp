@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,14 @@
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {
+
+// See named_group.hpp.
+struct NamedGroup {
+  std::string id;
+  std::string origin;  // The file, variable or option that contains the ID.
+
+  friend bool operator==(const NamedGroup&, const NamedGroup&) = default;
+};
 
 struct Config {
   std::vector<ServerEntry> servers;
@@ -39,6 +48,16 @@ struct Config {
   std::chrono::seconds etcd_idle = std::chrono::hours(24 * 30);
   std::vector<std::string> warnings;  // each one line
   bool of_client = false;             // See ConfigPlaces.
+  std::optional<NamedGroup> group{};
+
+  // Returns the group that the servers must belong to. `saved` is the one that this host last used.
+  [[nodiscard]] std::optional<std::string> expected_group(
+      const std::optional<std::string>& saved) const {
+    return group ? group->id : saved;
+  }
+  [[nodiscard]] bool names_group(const std::optional<std::string>& id) const {
+    return group && group->id == id;
+  }
 
   friend bool operator==(const Config&, const Config&) = default;
 };

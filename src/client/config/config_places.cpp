@@ -181,6 +181,10 @@ ConfigPlaces standard_config_places() {
     places.local = local;
   }
   places.of_client = std::getenv("DEXLOCK_AGENT_CLIENT") != nullptr;
+  // A Client's agent may have inherited DEXLOCK_GROUP, which belongs to another list.
+  if (const char* group = std::getenv(places.of_client ? "DEXLOCK_AGENT_GROUP" : "DEXLOCK_GROUP")) {
+    places.group = group;
+  }
   places.misnamed = places.of_client ? std::nullopt : misnamed_variable_text();
   return places;
 }

@@ -35,6 +35,7 @@ struct ConfigPlaces {
   // The options of a Client, in any language, have set explicit_dir, servers and local.
   bool of_client = false;
   std::optional<std::filesystem::path> state_dir{};  // This replaces $DEXLOCK_STATE.
+  std::optional<std::string> group{};                // $DEXLOCK_GROUP, or the Client's option.
 };
 
 // $DEXLOCK_CONF; conf/ beside the directory of the running program; $XDG_CONFIG_HOME/dex-lock or

@@ -9,7 +9,7 @@ ClusterOptions cluster_options(const ClientContext& context) {
     return {.config = context.config, .remembered_group = {}};
   }
   ClusterOptions options{.config = context.present_config(),
-                         .remembered_group = context.memory.group(),
+                         .remembered_group = context.config.expected_group(context.memory.group()),
                          .link_state = context.memory.link_state(),
                          .listed = context.config.servers};
   if (options.config.servers != context.config.servers) {
@@ -24,7 +24,8 @@ Cluster::Cluster(Runtime& runtime, const ClusterOptions& options, Handlers handl
                 .config = options.config,
                 .link_state = options.link_state,
                 .pool = options.pool,
-                .creates_stores = options.forms_group},
+                .creates_stores = options.forms_group,
+                .must_exist = options.config.names_group(options.remembered_group)},
                options.remembered_group),
       discovery_(servers_, requests_, options, std::move(handlers)) {}
 

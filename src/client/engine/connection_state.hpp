@@ -24,6 +24,7 @@ struct ConnectionSettings {
   StatePath link_state = {};       // See HostMemory.
   ConnectionPool* pool = nullptr;  // This lends SSH connections, and must outlive the links.
   bool creates_stores = false;
+  bool must_exist = false;  // See ServerLinkUse.
   // All limits are set as if replies and handshakes were known to take at least this long.
   std::chrono::milliseconds assumed_delay{};
   std::chrono::nanoseconds longest_lease{};  // No reply is of use for longer than this.

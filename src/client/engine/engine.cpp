@@ -53,7 +53,8 @@ Engine::Engine(Runtime& runtime, ClientContext context, EngineOptions options)
   // Saving the group also notes which Kubernetes cluster was used last.
   if (!options_.may_block && context_.memory.knows_place() &&
       !any_server(context_.config, &Capabilities::has_chosen_place)) {
-    saved_group_ = cluster_.servers().remembered_group();
+    saved_group_ =
+        context_.config.group ? context_.memory.group() : cluster_.servers().remembered_group();
   }
   cluster_.enter(*this);
 }

@@ -30,6 +30,8 @@ struct ServerLinkUse {
   ConnectionPool* pool = nullptr;  // Holds SSH connections. It must outlive the link.
   StatePath link_state = {};       // See HostMemory::link_state().
   bool looks = false;              // The link does not create a store.
+  // The configuration names the group, so even a link that takes locks creates no store.
+  bool must_exist = false;
   // A backend may keep state here that the owner's links share. It is accessed only in make_link().
   std::any* shared = nullptr;
   bool may_share_login = false;  // A test for a load balancer needs a connection of its own.

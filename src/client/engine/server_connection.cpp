@@ -72,6 +72,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
                                      {.pool = settings_.pool,
                                       .link_state = settings_.link_state,
                                       .looks = !settings_.creates_stores,
+                                      .must_exist = settings_.must_exist,
                                       .shared = &settings_.shared_by_links,
                                       .may_share_login = true});
 }

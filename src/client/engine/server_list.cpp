@@ -12,6 +12,9 @@ std::string group_digest(std::string_view text) { return sha256_hex(text).substr
 Assembly new_assembly(const Config& config, const std::optional<std::string>& remembered_group) {
   Assembly assembly(shown_names(config), remembered_group, group_digest);
   assembly.set_loss_advice(data_loss_advice(config));
+  if (config.names_group(remembered_group)) {
+    assembly.set_origin(config.group->origin);
+  }
   if (config.servers.front().capabilities.hides_group) {
     assembly.hide_group();
   }

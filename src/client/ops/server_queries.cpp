@@ -55,6 +55,7 @@ ServerQueries::ServerQueries(Runtime& runtime, const ClusterOptions& options,
       assembly_(new_assembly(config(), remembered_)),
       queues_(config().servers.size()),
       timer_(runtime, [this] { check(); }) {
+  settings_.must_exist = config().names_group(remembered_);
   // ssh must not give up before the limit. An external store keeps its short estimate, so that it
   // can pass over a dead endpoint within the limit.
   if (!any_server(config(), &Capabilities::times_its_calls)) {

@@ -228,11 +228,23 @@ void Assembly::report_other_group(const std::string& found, const std::string& u
           "one, run init-lock --new-group on this host");
 }
 
+std::string Assembly::named_group_problem(const std::string& found) const {
+  return origin_ + " names group " + remembered_.value_or("") + ", but " + found + " | check " +
+         (hides_group_ ? "that the address and the login lead to the right store"
+                       : "the addresses, mounts, SSH user and remote_path") +
+         " | if you have moved to a new group on purpose, remove the ID, and run dex-lock doctor "
+         "to see the new one | if the data was lost and has not been recovered yet, " +
+         loss_advice_;
+}
+
 std::string Assembly::external_loss(const std::string& used) const {
   if (const auto& identity = servers_.front().identity; identity && identity->has_lost_root) {
     return names_.front() +
            " has locks, but its root key was lost or replaced, so they are not safe to use | " +
            loss_advice_;
+  }
+  if (!origin_.empty()) {
+    return named_group_problem(names_.front() + " is empty or was reset");
   }
   return "this host last used " + names_.front() + " as group " + used +
          ", but it is now empty or was reset; check that the address still leads to the same place "
@@ -245,6 +257,10 @@ void Assembly::adopt(std::size_t index, const Group& group) {
   if (!std::ranges::binary_search(group.members, incarnation)) {
     report_no_vote(index, "its store is a copy of another store in group " + group.id +
                               ", so it has no vote; empty its store directory");
+    return;
+  }
+  if (!origin_.empty() && remembered_ != group.id) {
+    report(true, named_group_problem(names_[index] + " belongs to group " + group.id));
     return;
   }
   if (hides_group_ && group_ && group_->id != group.id) {
@@ -512,6 +528,10 @@ std::vector<GroupStep> Assembly::form() {
     report(true, external_loss(remembered_.value_or("")));
     return {};
   }
+  if (!origin_.empty()) {
+    report(true, named_group_problem("none of the listed servers has a store of that group"));
+    return {};
+  }
   if (remembered_) {
     report(true, "this host last used the listed servers as group " + *remembered_ +
                      ", but all of their stores are now empty; check for a missing mount, or a "
@@ -603,6 +623,9 @@ std::string Assembly::lost_majority() const {
   }
   if (hides_group_) {
     return external_loss(group_ ? group_->id : remembered_.value_or(""));
+  }
+  if (!group_ && !origin_.empty()) {
+    return named_group_problem("most of the listed servers are empty (" + names + ")");
   }
   return std::to_string(lost) + " of " + std::to_string(servers_.size()) +
          " lock servers have lost their stores (" + names +

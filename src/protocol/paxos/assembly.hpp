@@ -81,6 +81,8 @@ class Assembly {
 
   // Sets the steps that problems recommend when the data is lost, instead of start_over_advice().
   void set_loss_advice(std::string advice);
+  // Words the problems for a `remembered` group that the setting `origin` names.
+  void set_origin(const std::string& origin) { origin_ = origin; }
   // Words the problems for a single external store, which has no directory or membership changes.
   void hide_group() { hides_group_ = true; }
 
@@ -134,6 +136,7 @@ class Assembly {
   void check_membership(std::size_t index);
   void check_list_length();
   void report_other_group(const std::string& found, const std::string& used);
+  [[nodiscard]] std::string named_group_problem(const std::string& found) const;
   [[nodiscard]] std::string external_loss(const std::string& used) const;
   [[nodiscard]] std::optional<std::size_t> index_of(const std::string& incarnation) const;
   [[nodiscard]] Group with_listed_names(Group group) const;
@@ -161,6 +164,7 @@ class Assembly {
   std::string wrong_length_;        // Set while a server is in a first epoch of another size.
   std::vector<AssemblyProblem> problems_;
   std::string loss_advice_ = start_over_advice();
+  std::string origin_;
   bool hides_group_ = false;
 };
 

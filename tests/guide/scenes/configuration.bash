@@ -21,6 +21,10 @@ before_list_the_lock_servers() {
   three_servers
 }
 
+before_name_the_group() {
+  eventually init-lock
+}
+
 # A client that stalls as it exits can skip saving its state.
 saves_its_use() {
   dex-lock run backup -- true && grep -qs '^group ' "$DEXLOCK_STATE/state/seen/backup"

@@ -43,6 +43,16 @@ own_token() {
   [ "$(own_token)" -gt "$token" ]
 }
 
+@test "only restored recreates the table of a named group, and it leaves another group alone" {
+  export DEXLOCK_GROUP=0123456789abcdef01234567
+  run -125 own_token
+  run -78 dex-lock database --yes --lossless-failover yes
+  run ! sql 'SELECT FROM dex_lock'
+  dex-lock restored --yes --above 5
+  DEXLOCK_GROUP=other run -78 dex-lock restored --yes --above 5
+  [[ $output == *"belong to group $DEXLOCK_GROUP"* ]]
+}
+
 @test "inspection changes no row, and doctor finds a missing registry row" {
   local before words
   own_token

@@ -32,6 +32,13 @@ refused() {
   done
 }
 
+@test "a wrong remote_path leaves nothing on the servers if the configuration names its group" {
+  echo 0123456789abcdef01234567 >"$DEXLOCK_CONF/group"
+  run --separate-stderr with_path "$BATS_TEST_TMPDIR/wrong/locks" other get-lock x 600 0 15
+  refused 'names group 0123456789abcdef01234567'
+  [ ! -e "$BATS_TEST_TMPDIR/wrong" ]
+}
+
 @test "remote_path with a byte-order mark, in quotes, with a comment, with \$HOME: the directory that is meant" {
   get-lock x 600 0 15
   local text

@@ -69,6 +69,21 @@ class ClientTest : public ::testing::Test {
   std::vector<std::string> warnings_;
 };
 
+TEST_F(ClientTest, ChecksItsGroupEvenIfAnotherClientIsConnected) {
+  const ClientOptions options{.servers = "dir:" + path("store")};
+  const Client unnamed = on("store");
+  ASSERT_TRUE(unnamed.acquire({.name = "a"}));
+  const auto refused = Client::connect(options, "other").value().acquire({.name = "b"});
+  ASSERT_EQ(code_of(refused), Errc::bad_config);
+  const std::string& text = refused.error().text;
+  EXPECT_THAT(text, HasSubstr("the Client's option group names group other"));
+  const std::string before = "belongs to group ";
+  const std::string id = text.substr(text.find(before) + before.size(), 24);
+  EXPECT_TRUE(Client::connect(options, id).value().acquire({.name = "b"}));
+  EXPECT_EQ(code_of(Client::connect(options, std::getenv("UNSET_GROUP"))), Errc::bad_config);
+  EXPECT_EQ(code_of(Client::connect({.local = true}, id)), Errc::bad_config);
+}
+
 TEST_F(ClientTest, RefusesSettingsThatNameNoLocksWithoutBlamingAVariable) {
   write("file", "");
   const std::vector<ClientOptions> cases{{},

@@ -15,7 +15,7 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                                         std::function<Result<CasMakeFunction>()> find_adapter) {
   const ServerEntry& entry = setup.entry;
   const CasStoreOptions options{.address = entry.address.empty() ? entry.shown : entry.address,
-                                .may_create = !setup.use.looks,
+                                .may_create = !setup.use.looks && !setup.use.must_exist,
                                 .digest = [](std::string_view text) { return sha256_hex(text); },
                                 .run_program = program_output,
                                 .with_loop = with_plugin_loop};
@@ -33,6 +33,7 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                         .capabilities = entry.capabilities,
                         .wording = entry.backend->wording(),
                         .looks = setup.use.looks,
+                        .must_exist = setup.use.must_exist,
                         .make_store = std::move(make_store),
                         .shared = setup.use.shared,
                         .on_warning = warn_once},

@@ -42,7 +42,7 @@ class CasLink final : public Link {
     store_->set_role(client_->role());
     catalog_.emplace(
         runtime_, *store_, *handlers_.call_delay,
-        CasCatalog::Options{options_.max_timeout, !options_.looks,
+        CasCatalog::Options{options_.max_timeout, !options_.looks && !options_.must_exist,
                             [this](std::chrono::milliseconds from) { report_raise(from); }});
     confirmation_.emplace(runtime_, *store_, *catalog_);
     place_.emplace(runtime_, *store_, *catalog_, *confirmation_, *client_, options_.shown,
@@ -55,7 +55,9 @@ class CasLink final : public Link {
 
   void prepare_for_lease(const std::string& name) override {
     if (store_ && !options_.looks) {
-      store_->prepare_for_writes();
+      if (!options_.must_exist) {  // This may write a probe before the group is known.
+        store_->prepare_for_writes();
+      }
       locks_->read_early(name);
     }
   }

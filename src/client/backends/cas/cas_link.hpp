@@ -21,7 +21,8 @@ struct CasLinkOptions {
   std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
   Capabilities capabilities = {};
   StoreWording wording = {};
-  bool looks = false;  // The link does not create a group.
+  bool looks = false;       // The link does not create a group.
+  bool must_exist = false;  // See ServerLinkUse.
   std::function<Result<std::unique_ptr<CasStore>>()> make_store;
   std::any* shared = nullptr;  // This is ServerLinkUse::shared.
   std::function<void(const std::string&)> on_warning = {};

@@ -106,6 +106,7 @@ class EtcdBackend final : public Backend {
                            .remembered_file = setup.use.link_state,
                            .make_service = std::bind_front(make_etcd_service, std::ref(setup.loop)),
                            .looks = setup.use.looks,
+                           .must_exist = setup.use.must_exist,
                            .login = EtcdLogin::slot_in(setup.use.shared)},
                           std::move(setup.handlers));
   }

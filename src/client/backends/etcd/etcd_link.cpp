@@ -375,7 +375,10 @@ class EtcdLink final : public Link {
       }
       cluster_ = outcome->cluster;
       if (outcome->ranges[0].empty()) {
-        options_.looks ? then() : make_group(then);
+        if (options_.must_exist) {
+          group_ = {};  // The handshake must not repeat what an earlier connection has found.
+        }
+        options_.looks || options_.must_exist ? then() : make_group(then);
         return;
       }
       const EtcdKeyValue& kv = outcome->ranges[0].front();

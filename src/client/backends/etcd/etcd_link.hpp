@@ -28,7 +28,8 @@ struct EtcdLinkOptions {
   std::chrono::seconds idle = kEtcdIdle;  // a record that nobody has used for so long is removed
   StatePath remembered_file = {};         // empty: nothing is remembered
   EtcdServiceMaker make_service;
-  bool looks = false;  // makes no group where there is none
+  bool looks = false;       // makes no group where there is none
+  bool must_exist = false;  // See ServerLinkUse.
   EtcdLogin::Slot login = EtcdLogin::slot_in(nullptr);
 };
 

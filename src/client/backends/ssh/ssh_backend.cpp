@@ -65,6 +65,7 @@ class SshBackend final : public Backend {
          .misread = own_path ? std::vector<std::string>() : misread_paths(remote.path),
          .allow_unsynced = setup.config.allow_unsynced,
          .looks = setup.use.looks,
+         .must_exist = setup.use.must_exist,
          .pool = setup.use.pool,
          .may_share_login = setup.use.may_share_login},
         std::move(setup.handlers));

@@ -74,7 +74,8 @@ std::string payload(const SshLinkOptions& options, std::string unique, bool look
                         .unsynced = options.allow_unsynced,
                         .literal = options.literal,
                         .misread = options.misread,
-                        .looks = looks});
+                        .looks = looks,
+                        .must_exist = options.must_exist});
 }
 
 // Calls with the same key run the same command. adopt_kept() compares their destinations.
@@ -326,7 +327,7 @@ class SshLink final : public ConversationLink {
 
   std::optional<KeptConnection> fit_for_others() {
     const auto unfinished = conversation_ ? conversation_->unfinished() : Unfinished{};
-    if (options_.looks && (!conversation_ || !has_store_)) {
+    if (conversation_ ? !has_store_ && (options_.looks || options_.must_exist) : options_.looks) {
       return std::nullopt;  // others want one to be made
     }
     if (options_.pool == nullptr || process() == nullptr || context_->destination.digest.empty() ||

@@ -24,6 +24,7 @@ struct SshLinkOptions {
   std::vector<std::string> misread;  // also there
   bool allow_unsynced = false;
   bool looks = false;              // makes no store where there is none
+  bool must_exist = false;         // See ServerLinkUse.
   ConnectionPool* pool = nullptr;  // where one may be taken from and left
   bool may_share_login = false;
 };

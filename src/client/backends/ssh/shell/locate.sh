@@ -123,8 +123,14 @@ link_other() {
   case $root in /*) one=$home;; *) one=$PWD/$below;; esac;
   mkdir -p "${one%/*}/" "${other%/*}/" && ! is_same_directory "${one%/*}/" "${other%/*}/" && ln -s "$one" "${other%/*}/"; };
 
-test -z "${older_root-}" || block_older_root;
-test -z "${kind-}" || leave_installation;
-below='' other=''; case $root in /*) ;; *) choose_root;; esac;
-if ! has_group "$root"; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
-if test -n "$other" && test "$looks" != 1; then link_other 2> /dev/null; refuse_two_stores; fi;
+locate_store() {
+  test -z "${older_root-}" || block_older_root;
+  test -z "${kind-}" || leave_installation;
+  below='' other=''; case $root in /*) ;; *) choose_root;; esac;
+  if ! has_group "$root"; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
+  if test -n "$other" && test "$looks" != 1; then link_other 2> /dev/null; refuse_two_stores; fi; };
+
+# With looks=2, a first pass changes nothing.  Links and markers are only added for a store that has a group.
+if test "$looks" = 2; then first_root=$root first_misread=$misread looks=1; locate_store; looks=2;
+  if has_group "$root"; then root=$first_root misread=$first_misread; locate_store; fi;
+else locate_store; fi;

@@ -7,6 +7,7 @@
 #   misread     more such directories, one a line: beside a store in one of them no group is formed in root
 #   kind        files, or direct for the shell client's direct mode.  A store belongs to one kind
 #   looks=1     leave nothing behind where there is no store
+#   looks=2     the same, but maintain an existing store as usual
 #
 # root/format, root/incarnation  set once; the incarnation names this very directory
 # root/proposed/members          set once: id, epoch and members of the group; `ready` beside it waits to be activated.
@@ -56,7 +57,7 @@ is_located() {                                # This fails if locate.sh or syste
     test "$root" = "${root#*/dex-lock-*[0-9].[0-9]*.[0-9]}"; } || return
   case $root in .*) test "$PWD" = "${HOME-}" || test "$root" -ef "${HOME-}/$root";; esac; }
 is_located 2> /dev/null || { echo dex-lock-locate; read -r line || exit; eval "$line"; }
-nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
+nothing=; test "$looks" = 0 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
 read_line "$root/format"; format=$line
 case $format in
 "dex-lock $kind "[123]) ;;                    # 2: it has left the first epoch; 3: it has been pruned

@@ -66,7 +66,7 @@ std::string store_payload(const StoreStart& start) {
       "root=" + payload_word(start.root) + "\nconnection=" + payload_word(start.unique);
   text += start.native ? "\nnative=1" : "\nnative=0";
   text += start.unsynced ? "\nunsynced=1" : "\nunsynced=0";
-  text += start.looks ? "\nlooks=1" : "\nlooks=0";
+  text += start.looks ? "\nlooks=1" : start.must_exist ? "\nlooks=2" : "\nlooks=0";
   text += "\nkind=files";
   std::string misread;
   for (const std::string& directory : start.misread) {

@@ -24,6 +24,7 @@ struct StoreStart {
   std::string literal = {};               // the program's older_root
   std::vector<std::string> misread = {};  // as there; no newline, no NUL
   bool looks = false;                     // makes no store where there is none
+  bool must_exist = false;                // See ServerLinkUse.
 };
 
 // The program, src/client/backends/ssh/shell/store.sh without comments and indentation; the build
