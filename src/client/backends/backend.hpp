@@ -52,6 +52,7 @@ struct ServerPlace {
   std::string key;                            // Entries with equal keys have the same locks.
   std::string host;                           // This is the address without the directory.
   std::optional<std::string> directory = {};  // This is set if a host can have several stores.
+  std::string ambiguous_key = {};  // Older versions used this key, also for other stores.
 };
 
 // This is the result of Backend::choose_place().

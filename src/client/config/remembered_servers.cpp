@@ -69,13 +69,20 @@ HostMemory memory_of_servers(const StatePath& state_dir, const Config& config) {
     formerly.push_back(servers_text(config, path.literal));
   }
 
-  return {state_dir,
-          servers_text(config, path.path),
-          formerly,
-          places_of(state_dir, config),
-          shown_names(config),
-          config.embedded_default ? (standard_config_places().user_dir / "lock_servers").native()
-                                  : config.list};
+  HostMemory memory{state_dir,
+                    servers_text(config, path.path),
+                    formerly,
+                    places_of(state_dir, config),
+                    shown_names(config),
+                    config.embedded_default
+                        ? (standard_config_places().user_dir / "lock_servers").native()
+                        : config.list};
+  for (const ServerEntry& entry : config.servers) {
+    if (const auto key = entry.backend->place(entry, config).ambiguous_key; !key.empty()) {
+      memory.inherit_tokens(fmt::format("{}\n{}\n", path.path, key));
+    }
+  }
+  return memory;
 }
 
 }  // namespace dexlock

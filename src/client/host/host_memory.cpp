@@ -195,6 +195,18 @@ void HostMemory::forget_former() const {
 
 StatePath HostMemory::link_state() const { return group_file_.with_suffix(".etcd"); }
 
+void HostMemory::inherit_tokens(const std::string& servers) {
+  inherited_tokens_.emplace(group_file(state_dir_, servers).with_suffix(".tokens"));
+}
+
+std::optional<KnownToken> HostMemory::known_token(const std::string& lock_file) const {
+  if (auto own = tokens_.find(lock_file); own || !inherited_tokens_) {
+    return own;
+  }
+  const auto token = inherited_tokens_->find(lock_file);
+  return token && token->group == group().value_or(token->group) ? token : std::nullopt;
+}
+
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
   const std::string name = seen_name(lock_file);
   const auto text = read_state_file(state_dir_ / "seen" / name);
@@ -202,7 +214,7 @@ std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
   if (seen) {
     seen->earliest = parse_earliest(read_state_file(state_dir_ / "earliest" / name).value_or(""));
   }
-  if (auto token = tokens_.find(lock_file)) {
+  if (auto token = known_token(lock_file)) {
     if (!seen || seen->group != token->group) {
       seen = SeenLock{.group = token->group};
     }

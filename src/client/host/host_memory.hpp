@@ -99,6 +99,10 @@ class HostMemory {
   [[nodiscard]] static std::string client_seen_name(const std::string& list,
                                                     const std::string& lock_file);
 
+  // Older versions saved the state of several stores under the list `servers`. The group that they
+  // saved proves nothing, but their tokens still count for the group that each token names.
+  void inherit_tokens(const std::string& servers);
+
   // Where the group that such a list led to is noted.
   [[nodiscard]] static StatePath group_file(const StatePath& state_dir, const std::string& servers);
   // Returns the group ID that such a file contains.
@@ -126,11 +130,13 @@ class HostMemory {
 
  private:
   [[nodiscard]] std::string seen_name(const std::string& lock_file) const;
+  [[nodiscard]] std::optional<KnownToken> known_token(const std::string& lock_file) const;
 
   StatePath state_dir_;
   StatePath group_file_;
   std::vector<StatePath> former_files_;
   KnownTokens tokens_;
+  std::optional<KnownTokens> inherited_tokens_;
   KnownPlaces places_;
   GroupMembers members_;
   bool of_client_ = false;

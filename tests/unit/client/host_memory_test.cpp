@@ -132,5 +132,40 @@ TEST(MemoryOfServers, KnowsOfOlderVersionsThatTheyUsedTheUsualDirectory) {
   EXPECT_EQ(other.news(), std::nullopt);
 }
 
+HostMemory memory_of_database(const ScratchDirectory& scratch, const std::string& parameters) {
+  Config config;
+  config.servers = {parse_server_entry("postgresql://app@db/" + parameters).value()};
+  return memory_of_servers(scratch.path(), config);
+}
+
+TEST(DatabaseMemory, DependsOnTheParametersAfterThePasswordButNotOnThePassword) {
+  for (const std::string name : {"dbname", "host", "hostaddr", "port", "user", "service"}) {
+    const ScratchDirectory scratch;
+    ASSERT_TRUE(
+        memory_of_database(scratch, "?password=x&" + name + "=1").remember_group({.id = "aa"}));
+    EXPECT_EQ(memory_of_database(scratch, "?password=x&" + name + "=2").group(), std::nullopt);
+    EXPECT_EQ(memory_of_database(scratch, "?password=y&" + name + "=1").group(), "aa");
+    EXPECT_EQ(memory_of_database(scratch, "?" + name + "=1").group(), "aa");
+  }
+}
+
+TEST(DatabaseMemory, KeepsTheTokensOfOlderVersionsForTheGroupThatAnswers) {
+  const ScratchDirectory scratch;
+  const HostMemory older = memory_of_database(scratch, "");
+  const KnownToken token{.group = "aa", .token = FencingToken{7}};
+  ASSERT_TRUE(older.remember_group({.id = "aa"}));
+  older.remember_token("job", token);
+
+  const HostMemory same = memory_of_database(scratch, "?password=x&dbname=a");
+  EXPECT_EQ(same.seen("job").value_or(SeenLock{}).token, token);
+  ASSERT_TRUE(same.remember_group({.id = "aa"}));
+  EXPECT_EQ(same.seen("job").value_or(SeenLock{}).token, token);
+
+  const HostMemory other = memory_of_database(scratch, "?password=x&dbname=b");
+  EXPECT_EQ(other.group(), std::nullopt);
+  ASSERT_TRUE(other.remember_group({.id = "bb"}));
+  EXPECT_FALSE(other.seen("job"));
+}
+
 }  // namespace
 }  // namespace dexlock::host_memory_test

@@ -73,7 +73,11 @@ class PostgresqlBackend final : public Backend {
   }
 
   ServerPlace place(const ServerEntry& entry, const Config& /*config*/) const override {
-    return {.key = entry.shown + postgresql_variables(), .host = entry.shown};
+    const std::string url = postgresql_destination(entry);
+    const std::string variables = postgresql_variables();
+    return {.key = url + variables,
+            .host = url,
+            .ambiguous_key = url == entry.shown ? "" : entry.shown + variables};
   }
 
   std::unique_ptr<Link> make_link(LinkSetup setup) const override {

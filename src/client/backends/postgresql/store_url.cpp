@@ -129,13 +129,25 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
     append_parameter(entry.address, parameter);
     follows_secret = follows_secret || name.contains("password") || name.contains("secret") ||
                      name.ends_with("_key") || name.contains('%');
-    // The saved state belongs to the shown address, so that must always have the schema.
+    // Older versions saved their state under the shown address, which always had the schema.
     if (name == "lock_schema" ||
         (!follows_secret && selects_locks(name) && !has_secret_setting(parameter))) {
       append_parameter(entry.shown, parameter);
     }
   }
   return entry;
+}
+
+std::string postgresql_destination(const ServerEntry& entry) {
+  std::string url = entry.shown.substr(0, entry.shown.find('?'));
+  const UrlParts parts = split_url(entry.address);
+  for (const std::string_view parameter : parts.parameters) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    if (name == "lock_schema" || (selects_locks(name) && !has_secret_setting(parameter))) {
+      append_parameter(url, parameter);
+    }
+  }
+  return url;
 }
 
 std::string with_password_quotes_encoded(std::string line) {

@@ -14,6 +14,10 @@ namespace dexlock {
 // The errors never quote the URL, because a malformed one can have its password anywhere.
 [[nodiscard]] Result<ServerEntry> parse_postgresql_url(std::string_view url);
 
+// Returns the shown address with the parameters that select locks, even those after a password.
+// They could be a part of that password, so the result must never be printed or stored.
+[[nodiscard]] std::string postgresql_destination(const ServerEntry& entry);
+
 // Percent-encodes the quotes in the password of a line that starts with a PostgreSQL URL, so that
 // splitting the line into words keeps them. Quotes around the whole password are still removed.
 [[nodiscard]] std::string with_password_quotes_encoded(std::string line);
