@@ -57,6 +57,7 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   TRY_ASSIGN(auto config, load_config(places));
   const bool has_chosen = choose_place(config);
   TRY_ASSIGN(auto paths, local_paths_for(places));
+  config.state_dir = paths.state_dir;
   for (const std::string& warning : hidden_config_warnings(places, config, paths.state())) {
     warn_once("warning: " + warning);
   }

@@ -41,6 +41,8 @@ struct Config {
   std::string list;               // what names the servers: a file or a variable
   bool embedded_default = false;  // nothing was configured
   bool allow_unsynced = false;
+  // ClientContext sets this, because a Client can choose it. If it is empty, the usual one applies.
+  std::filesystem::path state_dir{};
   bool fast_ballots = true;
   TlsFiles tls;                          // for tls:// and etcds:// servers; absolute
   std::filesystem::path etcd_user_file;  // absolute

@@ -62,6 +62,10 @@ std::string budget_text(const LoginBudget& budget) {
          << refusal.charge.count() << ' ' << refusal.at.count() << ' ' << refusal.at.count() << ' '
          << std::quoted(refusal.error_text) << '\n';
   }
+  // Versions up to 0.7.0 read this line as an expired refusal of credentials that no caller has.
+  if (budget.is_working) {
+    text << "accepted - 0 0 0 0 " << std::quoted(budget.accepted_credentials) << '\n';
+  }
   return text.str();
 }
 
@@ -88,14 +92,17 @@ LoginBudget parse_budget(const std::string& text, LoginTime now) {
   LoginBudget budget{number(1) == 1, number(1) == 1,       count(),          time(now + kSoon),
                      time(kLongest), time(now + kLongest), time(now + kSoon)};
   while (fields && !(fields >> std::ws).eof()) {
-    const bool is_pending = word() == "pending";
+    const std::string kind = word();
     const std::string key = word();
-    if (is_pending) {
+    if (kind == "pending") {
       budget.pending[key] = {word(), word(), time(now + kSoon), time(kLongest), number(1) == 1};
       word();
     } else {
       budget.refused[key] = {count(), time(kSoon), std::max({time(now + kSoon), time(now + kSoon)}),
                              word()};
+    }
+    if (kind == "accepted") {
+      budget.accepted_credentials = budget.refused.extract(key).mapped().error_text;
     }
   }
   return fields ? budget : LoginBudget{};

@@ -67,7 +67,8 @@ class SshBackend final : public Backend {
          .looks = setup.use.looks,
          .must_exist = setup.use.must_exist,
          .pool = setup.use.pool,
-         .may_share_login = setup.use.may_share_login},
+         .may_share_login = setup.use.may_share_login,
+         .state_dir = setup.config.state_dir},
         std::move(setup.handlers));
   }
 };

@@ -251,13 +251,16 @@ class SshLink final : public ConversationLink {
   }
 
   void make_context(const std::vector<std::string>& argv) {
-    const auto paths = local_paths();
-    directory_ = paths ? paths->state_dir / "ssh" : std::filesystem::path();
+    if (!options_.state_dir.empty()) {
+      directory_ = options_.state_dir / "ssh";
+    } else if (const auto paths = local_paths()) {
+      directory_ = paths->state_dir / "ssh";
+    }
     const std::string credentials =
         short_digest(call_context({"HOME", "SSH_AUTH_SOCK", "KRB5CCNAME"}, argv));
     context_.emplace(LoginContext{
         .loop = loop_,
-        .ledger = {paths ? directory_ / ledger_name(options_.target) : directory_,
+        .ledger = {directory_.empty() ? directory_ : directory_ / ledger_name(options_.target),
                    key_files(options_.ssh_options)},
         .credentials = credentials,
         .command = [this](auto limit) { return *command(limit, std::max(silence_limit(), limit)); },

@@ -3,6 +3,7 @@
 // Threads: as Link.
 #pragma once
 
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,6 +28,7 @@ struct SshLinkOptions {
   bool must_exist = false;         // See ServerLinkUse.
   ConnectionPool* pool = nullptr;  // where one may be taken from and left
   bool may_share_login = false;
+  std::filesystem::path state_dir{};  // See Config.
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_ssh_link(boost::asio::io_context& loop,

@@ -55,6 +55,7 @@ bool has_login_turn(const LoginBudget& budget, const PendingLogin& login,
   }
   // Each server seems to be needed while a caller connects to all of them.
   if (caller.need == LoginCaller::Need::needed && budget.is_working &&
+      budget.accepted_credentials == login.credentials &&
       caller.waited >=
           std::max(now - budget.last_end, std::min<LoginTime>(1s, caller.time_left / 4)) &&
       !budget.refused.contains(login.credentials)) {
@@ -152,6 +153,7 @@ void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime 
   if (outcome == accepted) {
     usual = is_hanging ? usual : at - login.began;
     limit = std::min<LoginTime>(3 * (at - login.began), 60s);
+    accepted_credentials = login.credentials;
     refused.erase(login.credentials);
     // The logins that this one was meant to replace are dead, and their ends will say nothing.
     std::erase_if(pending, [](const auto& other) { return other.second.is_other_address; });

@@ -4,7 +4,7 @@
 // exceeds 15 s. Avoiding a ban matters less than keeping a lock or starting a job. The rules are:
 //
 // 1. Credentials that were refused pause.
-// 2. Callers take turns until a login has succeeded while they waited.
+// 2. Callers take turns until a login with their credentials has succeeded while they waited.
 // 3. While a server hangs, one login stays open. A caller without a majority may add another.
 //
 // Threads: a plain value. All times are on the clock that counts from the boot.
@@ -87,6 +87,7 @@ struct LoginBudget {
   LoginTime usual{};           // A successful login takes this long.
   std::map<std::string, PendingLogin> pending{};
   std::map<std::string, Refusal> refused{};  // The keys are credentials.
+  std::string accepted_credentials{};        // The latest successful login used these.
 };
 
 }  // namespace dexlock

@@ -127,6 +127,12 @@ TEST_F(LoginBudgetTest, TenCallersWithoutAMajorityFollowALoginThatSucceededWhile
   EXPECT_EQ(admit(kNeeded), 7);
 }
 
+TEST_F(LoginBudgetTest, ASuccessWithOneKeyDoesNotAdmitTenLoginsWithAnother) {
+  log_in(accepted, {}, {.credentials = "first"});
+  EXPECT_EQ(admit(kNeeded, {.credentials = "second"}), 3);
+  EXPECT_EQ(admit(kNeeded, {.credentials = "first"}), 7);
+}
+
 TEST_F(LoginBudgetTest, CallersWaitForALoginThatTheyCanShare) {
   log_in(accepted);
   EXPECT_EQ(admit(kNeeded, {.shared_name = "a"}), 1);

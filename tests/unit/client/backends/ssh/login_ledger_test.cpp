@@ -45,6 +45,12 @@ TEST_F(LoginLedgerTest, AnotherProcessWaitsForALoginAndLearnsOfItsRefusal) {
   EXPECT_EQ(ask(second).error_text, kRefusal);
 }
 
+TEST_F(LoginLedgerTest, AnotherProcessKeepsTheCredentialsThatWereAccepted) {
+  LoginLedger(file, {}).record({.credentials = "key"}, kLoggedInReport);
+  ASSERT_EQ(ask(first).kind, Kind::proceed);
+  EXPECT_TRUE(read_state_file(file).value_or("").ends_with("\naccepted - 0 0 0 0 \"key\"\n"));
+}
+
 TEST_F(LoginLedgerTest, ALoginThatWasKilledCountsAsFailed) {
   for (int login = 0; login < 3; ++login) {
     ASSERT_EQ(ask(first).kind, Kind::proceed);
