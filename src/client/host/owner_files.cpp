@@ -9,8 +9,8 @@
 
 #include "client/host/owner.hpp"
 #include "client/host/owner_state.hpp"
+#include "client/host/owner_turn.hpp"
 #include "client/host/state_file.hpp"
-#include "client/host/try_flock.hpp"
 #include "protocol/session/saved.hpp"
 
 namespace dexlock {
@@ -18,9 +18,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Owners whose keys collide share a turn file, which limits the number of these files. A collision
-// only makes two unrelated calls take turns.
-constexpr std::size_t kTurnFiles = 256;
 constexpr std::size_t kOwnersExaminedMax = 64;
 // A named owner never exits as a program does, and each job may use a new name.
 constexpr std::chrono::hours kNameKept{1};
@@ -42,10 +39,18 @@ std::optional<Saved> saved_in(std::string_view content) {
              : std::nullopt;
 }
 
+// A running process seems to have another start time in each time namespace.
+bool has_owner_exited(const fs::path& file, ProcessView view) {
+  view.stat = [&file, stat = view.stat](pid_t pid) {
+    return read_state_file(file) ? stat(pid) : std::nullopt;
+  };
+  return has_ended(file.filename(), view);
+}
+
 OwnerUse use_of_owner_file(const OwnerFile& file, const FileMoment& now, const ProcessView& view) {
   const std::string owner = file.path.filename();
   const auto state = inspect_state_file(file.path);
-  if ((state && !state->is_of_this_boot) || has_ended(owner, view)) {
+  if ((state && !state->is_of_this_boot) || has_owner_exited(file.path, view)) {
     return OwnerUse::expired;
   }
   const auto age = now.wall - file.written;
@@ -74,25 +79,17 @@ OwnerFile examine_owner_file(const fs::path& path, const FileMoment& now, const 
 
 bool remove_owner_file(const OwnerFile& file, const FileMoment& now, const ProcessView& view) {
   const fs::path directory = file.path.parent_path();
-  const fs::path turn_file = owner_turn_file(directory.parent_path().parent_path(),
-                                             directory.filename(), file.path.filename());
-  std::error_code ignored;
-  fs::create_directory(turn_file.parent_path(), ignored);
-  const TryFlock turn(turn_file);
+  const auto turn = OwnerTurn::try_take(OwnerTurn::files_of(
+      directory.parent_path().parent_path(), directory.filename(), file.path.filename()));
   if (!turn) {
     return false;
   }
+  std::error_code ignored;
   const OwnerFile again = examine_owner_file(file.path, now, view);
   return again.use == file.use && again.written == file.written && fs::remove(file.path, ignored);
 }
 
 }  // namespace
-
-fs::path owner_turn_file(const fs::path& state_dir, const std::string& lock_file,
-                         const std::string& owner) {
-  return state_dir / "turns" /
-         std::to_string(std::hash<std::string>{}(lock_file + '/' + owner) % kTurnFiles);
-}
 
 int remove_expired_owners(const fs::path& directory, const FileMoment& now, const ProcessView& view,
                           const KeepsIdleOwner& keeps_idle) {

@@ -21,11 +21,6 @@ struct FileMoment {
   Nanoseconds boot{};
 };
 
-// Returns the file that an owner locks during its turn. All versions must agree on it.
-[[nodiscard]] std::filesystem::path owner_turn_file(const std::filesystem::path& state_dir,
-                                                    const std::string& lock_file,
-                                                    const std::string& owner);
-
 // Receives the time at which the file of an owner that holds nothing was written.
 using KeepsIdleOwner = std::function<bool(std::filesystem::file_time_type)>;
 

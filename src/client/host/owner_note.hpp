@@ -1,7 +1,8 @@
 // A line of text that one call of an owner leaves for its later calls. Losing it is harmless.
 //
 // Released versions reject an owner's file that has more fields, so the notes are kept next to the
-// turn file, which also serializes the writers. Each line is "TEXT owner OWNER of LOCK".
+// common turn file. Each line is "TEXT owner OWNER of LOCK". If two owners write to one file at the
+// same moment, one of the updates is lost.
 //
 // Threads: one at a time, during the owner's turn.
 #pragma once

@@ -1,15 +1,11 @@
 #include "client/host/owner_state.hpp"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
 
-#include <cerrno>
-#include <cstring>
-#include <system_error>
+#include <utility>
 
 #include "base/fields.hpp"
+#include "base/try.hpp"
 #include "client/host/owner_files.hpp"
 #include "client/host/state_file.hpp"
 #include "os/platform/clock.hpp"
@@ -22,45 +18,19 @@ OwnerState::OwnerState(const StatePath& state_dir, const std::string& lock_file,
                        const std::string& owner)
     : file_(state_dir / "owners" / lock_file / owner),
       whose_("owner " + owner + " of " + lock_file + '\n'),
-      turn_file_(owner_turn_file(state_dir.path(), lock_file, owner)) {}
+      turn_files_(OwnerTurn::files_of(state_dir.path(), lock_file, owner)) {}
 
 Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
-  std::error_code ignored;
-  fs::create_directories(turn_file_.parent_path(), ignored);
   const Instant began = now();
   constexpr timespec kTurnPause{.tv_sec = 0, .tv_nsec = 5'000'000};
-  while (true) {
-    if (!is_in_place()) {
-      const int fd = ::open(turn_file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-      if (fd < 0) {
-        return fail(Errc::io, "cannot open " + turn_file_.string() + ": " + std::strerror(errno) +
-                                  "; free disk space or set DEXLOCK_STATE");
-      }
-      turn_ = UniqueFd(fd);
-    }
-    if (::flock(turn_.get(), LOCK_EX | LOCK_NB) == 0) {
-      if (is_in_place()) {
-        return {};
-      }
-      continue;  // somebody removed it meanwhile, and others lock another one now
-    }
-    if (errno != EWOULDBLOCK && errno != EINTR) {
-      return fail(Errc::io, "cannot lock " + turn_file_.string() + ": " + std::strerror(errno));
-    }
-    if (elapsed_for_holder(began, now()) >= limit) {
-      return fail(
-          Errc::store_busy,
-          "another call by the same owner is still in progress; try again when it has finished");
-    }
+  auto turn = OwnerTurn::try_take(turn_files_);
+  while (!turn && turn.error().code == Errc::store_busy &&
+         elapsed_for_holder(began, now()) < limit) {
     ::nanosleep(&kTurnPause, nullptr);
+    turn = OwnerTurn::try_take(turn_files_);
   }
-}
-
-bool OwnerState::is_in_place() const {
-  struct ::stat opened {};
-  struct ::stat there {};
-  return ::fstat(turn_.get(), &opened) == 0 && ::stat(turn_file_.c_str(), &there) == 0 &&
-         opened.st_dev == there.st_dev && opened.st_ino == there.st_ino;
+  TRY_ASSIGN(turn_, std::move(turn));
+  return {};
 }
 
 void OwnerState::remove_stale() const {
@@ -69,7 +39,22 @@ void OwnerState::remove_stale() const {
 }
 
 std::optional<Saved> OwnerState::load() const {
-  const auto text = read_state_file(file_);
+  if (const auto text = read_state_file(file_)) {
+    return parse(text);
+  }
+  // A hold continues across an upgrade. If it seems to have begun after it was saved, it is from a
+  // clock that was ahead of this one, and would last too long.
+  const auto saved = parse(read_state_file_without_offsets(file_));
+  const auto written = saved ? file_.host().written_at(file_.path()) : std::nullopt;
+  if (!saved || !written) {
+    return std::nullopt;
+  }
+  constexpr std::chrono::seconds kFileDatePrecision{1};
+  const auto age = fs::file_time_type::clock::now() - *written;
+  return saved->start.boot + age <= now().boot + kFileDatePrecision ? saved : std::nullopt;
+}
+
+std::optional<Saved> OwnerState::parse(const std::optional<std::string>& text) const {
   if (text && text->starts_with(whose_) && text->ends_with('\n')) {
     const std::string_view content(*text);
     return parse_saved(content.substr(whose_.size(), content.size() - whose_.size() - 1));
@@ -90,7 +75,7 @@ void OwnerState::forget(const ClientId& fresh) const {
 bool OwnerState::is_known() const { return file_.exists(); }
 
 OwnerNote OwnerState::note(const char* suffix) const {
-  return {StatePath(file_.host(), turn_file_).with_suffix(suffix), whose_};
+  return {StatePath(file_.host(), turn_files_.common).with_suffix(suffix), whose_};
 }
 
 std::chrono::milliseconds OwnerState::assumed_delay() const {

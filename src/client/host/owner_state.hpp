@@ -3,8 +3,7 @@
 // An owner that holds nothing has a file as well, from its first call on, so that later calls know
 // it. The file goes when its program has ended, or an hour after the last call for a given name.
 //
-// Invariants:  a call changes the state only while it has the turn; a turn file is never renamed or
-//              removed.
+// Invariants:  a call changes the state only while it has the turn.
 // Threads:     one at a time.
 #pragma once
 
@@ -16,6 +15,7 @@
 #include "client/host/host_state.hpp"
 #include "client/host/owner.hpp"
 #include "client/host/owner_note.hpp"
+#include "client/host/owner_turn.hpp"
 #include "dexlock/error.hpp"
 #include "os/small_file.hpp"
 #include "protocol/session/saved.hpp"
@@ -57,12 +57,12 @@ class OwnerState {
 
  private:
   [[nodiscard]] OwnerNote note(const char* suffix) const;
-  [[nodiscard]] bool is_in_place() const;
+  [[nodiscard]] std::optional<Saved> parse(const std::optional<std::string>& text) const;
 
   StatePath file_;
   std::string whose_;  // stands in the file: a copy under another name is another's
-  std::filesystem::path turn_file_;
-  UniqueFd turn_;
+  OwnerTurn::Files turn_files_;
+  OwnerTurn turn_;
 };
 
 // The calling program, or the given name, as owner of that lock.

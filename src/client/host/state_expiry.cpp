@@ -21,6 +21,7 @@
 #include "client/host/file_quota.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/host_state.hpp"
+#include "client/host/owner_turn.hpp"
 #include "client/host/state_file.hpp"
 #include "client/host/try_flock.hpp"
 #include "client/host/used_names.hpp"
@@ -154,6 +155,7 @@ class ExpiryStep {
   // Returns true if the next step should follow soon. That is the case if many entries had expired,
   // and during the first pass, because an older version may have filled the directory.
   bool run(ExpiryPasses& passes) {
+    expire_calls();
     const std::size_t most = std::max({advance(passes[0], "seen", &ExpiryStep::expire_seen),
                                        advance(passes[1], "earliest", &ExpiryStep::expire_earliest),
                                        advance(passes[2], "owners", &ExpiryStep::expire_owners),
@@ -219,6 +221,16 @@ class ExpiryStep {
   [[nodiscard]] bool remove_leftover(const fs::path& file) const {
     const auto written = host_.written_at(file);
     return written && age_at(now_, {*written}) > kLeftoverKept && ::unlink(file.c_str()) == 0;
+  }
+
+  // Only running and killed calls have a file here, so one step can examine all of them.
+  void expire_calls() const {
+    for (const fs::path& file : host_.list(state_dir_ / "calls")) {
+      const auto written = host_.written_at(file);
+      if (written && age_at(now_, {*written}) > kStepPeriod) {
+        OwnerTurn::remove_if_unused(file);
+      }
+    }
   }
 
   bool expire_seen(const fs::path& file, ExpiryPass& pass) {

@@ -7,20 +7,29 @@ constexpr std::size_t kStateBytesMax = 256 * 1024;
 constexpr std::string_view kStateFormat = "dex-lock-state 1 ";
 constexpr std::string_view kEnd = "end\n";
 
-std::string header(const HostState& host) {
-  return std::string(kStateFormat) + host.boot_id() + '\n';
-}
+std::string header(const std::string& clocks) { return std::string(kStateFormat) + clocks + '\n'; }
 
-}  // namespace
-
-std::optional<std::string> read_state_file(const StatePath& file) {
+std::optional<std::string> read_state_of_clocks(const StatePath& file, const std::string& clocks) {
   const auto text = file.read(kStateBytesMax);
-  const std::string head = header(file.host());
+  const std::string head = header(clocks);
   if (!text || !text->starts_with(head) || !text->ends_with(kEnd) ||
       text->size() < head.size() + kEnd.size()) {
     return std::nullopt;
   }
   return text->substr(head.size(), text->size() - head.size() - kEnd.size());
+}
+
+}  // namespace
+
+std::optional<std::string> read_state_file(const StatePath& file) {
+  return read_state_of_clocks(file, file.host().boot_id());
+}
+
+std::optional<std::string> read_state_file_without_offsets(const StatePath& file) {
+  const std::string& clocks = file.host().boot_id();
+  const auto end = clocks.find(" offsets ");
+  return end == std::string::npos ? std::nullopt
+                                  : read_state_of_clocks(file, clocks.substr(0, end));
 }
 
 std::optional<InspectedState> inspect_state_file(const StatePath& file) {
@@ -39,7 +48,7 @@ std::optional<InspectedState> inspect_state_file(const StatePath& file) {
 }
 
 Result<void> write_state_file(const StatePath& file, std::string_view content) {
-  std::string text = header(file.host());
+  std::string text = header(file.host().boot_id());
   text += content;
   text += kEnd;
   return file.host().replace(file.path(), text, HostState::Lifetime::until_reboot);

@@ -1,8 +1,9 @@
 // Files of this user's own state: read whole, replaced whole, never synced: after a crash
 // of the machine nothing in them counts, for they belong to one boot.
 //
-//   dex-lock-state 1 BOOT TIMENS     BOOT: the kernel's boot id; TIMENS: the time namespace of the
-//   clocks CONTENT... end
+//   dex-lock-state 1 CLOCKS     CLOCKS is HostState::boot_id(). See docs/internals/state-files.md.
+//   CONTENT...
+//   end
 //
 // Threads: any; two writers at once leave one of both contents, whole.
 #pragma once
@@ -18,6 +19,10 @@ namespace dexlock {
 
 // The content, if the file is whole and of this boot and time namespace; else nothing.
 [[nodiscard]] std::optional<std::string> read_state_file(const StatePath& file);
+
+// Versions up to 0.7.0 did not save the offsets of a time namespace. In a namespace with offsets,
+// this returns the content of such a file, which may be from an earlier namespace with this number.
+[[nodiscard]] std::optional<std::string> read_state_file_without_offsets(const StatePath& file);
 
 struct InspectedState {
   std::string content;

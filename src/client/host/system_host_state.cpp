@@ -15,6 +15,7 @@
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/mounts.hpp"
+#include "os/platform/system_queries.hpp"
 #include "os/platform/unique_fd.hpp"
 #include "os/small_file.hpp"
 #include "os/write_all.hpp"
@@ -24,12 +25,25 @@ namespace {
 
 namespace fs = std::filesystem;
 
+// The usual case has the same text as in earlier versions, which share these files.
+std::string identify_clocks() {
+  const std::string boot = machine_boot_id();
+  const std::string space = namespace_name("time");
+  const std::string name = boot + ' ' + (space.empty() ? "-" : space);
+  // A later namespace can get the same number, and other offsets.
+  if (const auto offsets = read_clock_offsets(); offsets && !boot.empty()) {
+    return offsets->empty() ? name : name + " offsets " + *offsets;
+  }
+  // A whole second could be the default date of a machine without a hardware clock. With a random
+  // text, no other process uses this one's readings.
+  const Nanoseconds origin = read_clock_origin().value_or(Nanoseconds());
+  const bool is_distinct = origin % std::chrono::seconds(1) != Nanoseconds();
+  return name + " origin " + (is_distinct ? std::to_string(origin.count()) : random_hex(12));
+}
+
 // A child process may be in another time namespace, so each process reads this for itself.
 struct BootAndTimeNamespace {
-  const std::string text = [] {
-    const std::string space = namespace_name("time");
-    return machine_boot_id() + ' ' + (space.empty() ? "-" : space);
-  }();
+  const std::string text = identify_clocks();
 };
 
 Error state_write_error(const fs::path& path, int error) {

@@ -246,5 +246,14 @@ TEST_F(StateExpiryTest, RunsWhenAClientSavesItsObservationsAndKeepsTheToken) {
   EXPECT_EQ(memory.seen("old").value().token.token, FencingToken{7});
 }
 
+TEST_F(StateExpiryTest, RemovesTheLockFileOfAKilledCallButNotOfARunningOne) {
+  OwnerState calling(dir, "lock", "env-a");
+  ASSERT_TRUE(calling.take_turn(0ms));
+  put("calls/killed", "");
+  run_steps(3);
+  EXPECT_FALSE(has("calls/killed"));
+  EXPECT_FALSE(OwnerState(dir, "lock", "env-a").take_turn(0ms));
+}
+
 }  // namespace
 }  // namespace dexlock::state_expiry_test

@@ -83,6 +83,10 @@ std::expected<std::optional<std::string>, int> network_file_system_at(
   return is_local ? std::nullopt : std::optional(type);
 }
 
+std::optional<std::string> read_clock_offsets() { return ""; }
+
+std::optional<std::chrono::nanoseconds> read_clock_origin() { return std::nullopt; }
+
 std::filesystem::path own_program() { return executable_of(::getpid()); }
 
 std::string_view event_queue_name() { return "kqueue"; }

@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <sstream>
 #include <system_error>
 
+#include "os/platform/clock.hpp"
 #include "os/platform/files.hpp"
 #include "os/platform/linux/kernel_formats.hpp"
 #include "os/platform/process_reads.hpp"
@@ -62,6 +64,38 @@ std::string read_machine_id() { return read_small("/etc/machine-id", 64).value_o
 std::string namespace_name(const std::string& kind) {
   std::error_code ignored;
   return std::filesystem::read_symlink("/proc/self/ns/" + kind, ignored);
+}
+
+std::optional<std::string> read_clock_offsets() {
+  constexpr std::string_view kInitialNamespace = "time:[4026531834]";
+  const std::string space = namespace_name("time");
+  if (space.empty() || space == kInitialNamespace) {
+    return "";
+  }
+  // The file describes the namespace of this process's future children.
+  const auto text = read_process_file("/proc/self/timens_offsets", 256);
+  if (!text || text->empty() || space != namespace_name("time_for_children")) {
+    return std::nullopt;
+  }
+  std::istringstream fields(*text);
+  std::string offsets;
+  for (std::string name, whole, fraction; fields >> name >> whole >> fraction;) {
+    offsets.append(offsets.empty() ? "" : " ").append(whole).append(" ").append(fraction);
+  }
+  return offsets.find_first_not_of("0 ") == std::string::npos ? "" : offsets;
+}
+
+// Both coarse clocks advance at the same tick, so their difference is exact between two ticks.
+std::optional<std::chrono::nanoseconds> read_clock_origin() {
+  constexpr int kAttemptsMax = 100;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    const Nanoseconds uptime = read_clock(CLOCK_MONOTONIC_COARSE);
+    const Nanoseconds date = read_clock(CLOCK_REALTIME_COARSE);
+    if (read_clock(CLOCK_MONOTONIC_COARSE) == uptime) {
+      return date - uptime;
+    }
+  }
+  return std::nullopt;
 }
 
 std::optional<std::string_view> network_file_system(std::uint32_t magic) {
