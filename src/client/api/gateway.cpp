@@ -11,6 +11,7 @@
 #include "client/api/call_engine.hpp"
 #include "client/api/gateway_request.hpp"
 #include "client/host/owner_state.hpp"
+#include "client/ops/read_record.hpp"
 #include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
@@ -59,11 +60,12 @@ Result<void> check_same_locks(const ClientContext& context, const GatewayRequest
   };
   // Once the client knows its group, that ID decides. The lists differ during a membership change.
   if (!request.call.group.empty()) {
-    remarks.warnings.push_back(
-        fmt::format("this client's list of servers differs from the gateway's, so it will be "
-                    "refused after its next reboot | gateway: {} | "
-                    "client: {} | use the same lock_servers and remote_path on both",
-                    describe(context.config), describe(wanted)));
+    remarks.warnings.push_back(fmt::format(
+        "this client's list of servers differs from the gateway's, so it will be "
+        "refused {} | gateway: {} | "
+        "client: {} | use the same lock_servers and remote_path on both",
+        request.is_group_configured ? "without its configured group" : "after its next reboot",
+        describe(context.config), describe(wanted)));
     return {};
   }
   return fail(Errc::bad_config,
@@ -78,17 +80,35 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
                                  const std::function<bool(const std::string&)>& send,
                                  Remarks& remarks) {
   TRY_ASSIGN(auto request, parse_gateway_request(text));
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(auto context, ClientContext::load());
   Remarks about_lists;
   TRY(check_same_locks(context, request, about_lists));
   GatewayCall& call = request.call;
+  const bool expects_group = context.config.group || context.memory.group();
+  // A gateway without state must not form a group for a client that requires another. A request
+  // never replaces the group that the gateway already expects.
+  if (request.is_group_configured && !expects_group) {
+    context.config.group = NamedGroup{.id = call.group, .origin = "the client's configuration"};
+  }
   const bool acquires =
       call.kind == GatewayCall::Kind::acquire || call.kind == GatewayCall::Kind::restart;
   if (acquires || call.kind == GatewayCall::Kind::transfer) {
     OwnerState(context.paths.state(), key_file_name(call.name), kGatewayOwner).remove_stale();
   }
   Remarks about_servers;
-  CallEngine engine(context, call.name, {.keeper = keeper, .remarks = &about_servers});
+  CallEngine engine(
+      context, call.name,
+      {.forms_group = !request.only_looks, .keeper = keeper, .remarks = &about_servers});
+  if (request.only_looks && call.group.empty() && !expects_group) {
+    const auto read = [&call](Engine& on, auto done) {
+      return start_read(on, call.name, call.limit, std::move(done));
+    };
+    TRY(engine.run<Record>(read));
+    if (!engine.engine().cluster().group()) {
+      send(gateway_reply_text({.group = "-"}));
+      return {};
+    }
+  }
   TRY_ASSIGN(const auto reply, run_gateway_call(engine.handle(), call, about_servers));
   remarks.warnings = about_servers.warnings;
   std::erase(remarks.warnings, reply.reason);

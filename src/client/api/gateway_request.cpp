@@ -120,6 +120,8 @@ Result<GatewayRequest> parse_gateway_request(std::string_view text) {
   call.who = who_text({fields.text("user"), fields.text("host"), pid, fields.text("command")});
   TRY_ASSIGN(const auto gateways, fields.number<int>("gateways", 1));
   request.has_other_gateways = gateways > 1;
+  request.is_group_configured = !call.group.empty() && fields.text("group_is_configured") == "1";
+  request.only_looks = call.kind == GatewayCall::Kind::check && fields.text("looks") == "1";
   return request;
 }
 

@@ -15,6 +15,8 @@ struct GatewayRequest {
   std::string lock_servers;  // These two are the contents of the client's configuration files.
   std::string remote_path;
   bool has_other_gateways = false;
+  bool is_group_configured = false;  // Otherwise, `call.group` comes from an earlier reply.
+  bool only_looks = false;           // The call must not form a group.
 };
 
 [[nodiscard]] Result<GatewayRequest> parse_gateway_request(std::string_view text);
