@@ -7,8 +7,8 @@
 #   server.SERVER     the store ID, proposed group and active directory from the latest handshake
 #   error.SERVER      the exit status, time and text of the latest failure
 #   slow.SERVER       the time of a login to this server that is still unanswered, or nothing
-#   view.ID.KEY       the latest pointer of a lock in that store, when it was first seen, and its value
-#   ripe.ID.KEY       a pointer that has been seen for its SECONDS, if the host has no /proc/uptime
+#   view.ID.KEY       the latest pointer of a lock in that store, when it was first seen, and its value; a second line names the clock
+#   ripe.ID.KEY       a pointer that has been seen for its SECONDS, if the host has no uptime that it can save
 #   rejoin.ID.KEY     a token, and a pointer with a higher token that its holder may replace
 #   told.KEY          the latest attempt that a call has reported as crashed
 
@@ -23,14 +23,17 @@ load_direct_config() {
   text=$remote_path && split_words "$conf/remote_path"
   case $words in *"$newline"?*) fail 78 "$conf/remote_path must have one path; put it in quotes if it has spaces" ;; esac
   [ -n "$words" ] || [ ! -e "$conf/remote_path" ] || fail 78 "$conf/remote_path is empty; put one path in it, or remove the file"
-  usual_root=${words%"$newline"} servers='' count=0 IFS=$newline
+  usual_root=${words%"$newline"} servers='' entries=$newline count=0 IFS=$newline
   for server in $listed; do
     case $server in ssh://*) ;; *:/*) fail 78 "the direct mode needs SSH servers, and \"$server\" is not one; list gateways in $conf/gateways" ;; esac
     split_server && word=$address && check_address 'lock server'
     case $root in '' | [-~\$]* | remote_path[\ =:]* | ?:[/\\]* | *\'* | *[!\ -~]*)
       fail 78 "the direct mode cannot use the path \"$root\"; name a directory on the servers in plain ASCII, such as /srv/locks" ;;
     esac
-    servers=$servers$server$newline count=$((count + 1))
+    case $program:$entries in init-lock:*"$newline$entry$newline"*)
+      fail 78 "the lock server $server is listed twice, but has only one vote; list each server of the group once" ;;
+    esac
+    servers=$servers$server$newline entries=$entries$entry$newline count=$((count + 1))
   done
   IFS=$blanks$newline majority=$((count / 2 + 1))
   [ "$count" -le 9 ] || fail 78 "the direct mode allows nine lock servers, and $count are listed; three or five are enough"
@@ -68,16 +71,35 @@ for_each_server() {
 note() { printf '%s\n' "$2" >"$cache/new.$connection" && mv -f -- "$cache/new.$connection" "$1"; }
 
 read_view() {
-  pointer='' seen='' value=0:-:0:-:-
-  [ ! -s "$cache/view.$store.$key" ] || read -r pointer seen value <"$cache/view.$store.$key"
+  pointer='' seen='' value=0:-:0:-:- its_clock=''
+  [ ! -s "$cache/view.$store.$key" ] || { read -r pointer seen value; read -r its_clock; } <"$cache/view.$store.$key"
+  [ "$its_clock" = "$clock" ] || seen=''
   its_token=${value%%:*} its_attempt=${value#*:} its_seconds=${value#*:*:} its_who=${value#*:*:*:} its_previous=${value##*:}
   its_attempt=${its_attempt%%:*} its_seconds=${its_seconds%%:*} its_who=${its_who%%:*}
 }
 
+# Sets $clock to a name for the moment from which /proc/uptime counts, or to nothing if that is unknown. A time namespace is
+# identified by its offsets, because the kernel reuses its number.
+identify_clock() {
+  clock='' part='' file=/proc/self/timens_offsets
+  read_uptime
+  [ -n "$boot" ] && [ -n "$uptime" ] || return 0
+  if [ -e "$file" ]; then
+    while read -r word number rest; do part=$part,$number.$rest; done <"$file"
+    [ -n "$part" ] || return 0
+  fi
+  # If the uptime is lower than this call's start time, it counts from the start of the container, as it does with LXCFS.
+  if [ ${#own_start} -gt 2 ] && [ "${uptime%.*}" -lt "${own_start%??}" ]; then
+    read_process 1 || return 0
+    part=$part,$started
+  fi
+  clock=$boot$part
+} 2>/dev/null
+
 # Sets $stamp to "u" and the seconds since the boot, or else to "w" and the time of day.
 read_stamp() {
   read_uptime
-  if [ -n "$uptime" ]; then stamp=u${uptime%.*}; else read_clock && stamp=w$now; fi
+  if [ -n "$clock" ] && [ -n "$uptime" ]; then stamp=u${uptime%.*}; else read_clock && stamp=w$now; fi
 }
 
 # A later attempt of this owner is not its own, because a killed call may leave this process running.
@@ -108,7 +130,7 @@ observe() {
   if [ "$pointer" = "$1" ] && { is_available || is_being_observed; }; then return 0; fi
   # A crash of the holder may end its timer too, so the stamp w0 tells the next owner on this host to start another.
   case $stamp:${2#*:} in w*:"$attempt":*) stamp=w0 ;; esac
-  note "$cache/view.$store.$key" "$1 $stamp $2" || return
+  note "$cache/view.$store.$key" "$1 $stamp $2$newline$clock" || return
   read_view
   case $stamp:$its_attempt in w*:[!-]*) waits=$pointer ;; esac
 }
@@ -171,6 +193,7 @@ read_answer() {
       dex-lock:1:files:inc=*)
         part="$store $proposed $active"
         store=${4#inc=} proposed=${7#proposed=} active=${8#active=}
+        [ "$store" != - ] || store=-$index # Servers without a store must not count as one server.
         case $store$proposed$active in *[!0-9a-f:,.-]*) code=78 text='its handshake is invalid' && return ;; esac
         [ "$part" = "$store $proposed $active" ] || note "$cache/server.$entry" "$store $proposed $active"
         ;;
@@ -289,7 +312,7 @@ count_outcome() {
     { [ "$round" -gt 1 ] && is_marked; } || expected=$((expected + 1)) ;;
   esac
   case $outcome in '' | failed) return ;; esac
-  case $answered in *" $store "*) return ;; esac
+  case $answered in *" $store "*) duplicate=$server && return ;; esac
   answered="$answered $store " connected=$((connected + 1))
   [ "$outcome" != connected ] || return 0
   voters=$((voters + 1))
@@ -426,17 +449,24 @@ note_group() {
 
 survey_groups() { found='' dissenters=0 && for_each_server note_group; }
 
+refuse_duplicate() {
+  [ -z "$duplicate" ] || give_up "$duplicate and an earlier entry in lock_servers lead to one store; list each server once, and use a local disk" 78
+}
+
+# The servers are not listed, because the advice for a lost store would be wrong if only the configuration is mistaken.
+refuse_group() { advise_on_group && refuse 78 "$1. $advice"; }
+
 # A group consists of the stores that all listed servers had when it was formed. Each store accepts one proposal, and a
 # group becomes active only after all its members have accepted it. Its ID has the first six digits and the last digit of each
 # member's, so another list gives another ID. The stores that one call creates differ only at the end.
 form_group() {
   [ "$connected" -ge "$majority" ] || no_majority
-  [ -z "$group" ] || give_up 'the servers no longer have the locks that this host has used. If that is intended, stop all clients, and run init-lock --new-group on each' 78
+  [ -z "$group" ] || refuse_group "a majority of the servers is empty, but this client expects the locks of group $group"
   [ "$connected" -eq "$count" ] || { needs_all=1 awaits_all=1 && ask_all connect; survey_groups; }
   [ -z "$found" ] || return 0
-  explain_servers
-  [ "$connected" -eq "$count" ] || [ -n "$problems" ] || give_up "two entries in lock_servers lead to one store; list each server once, and use a local disk" 78
+  refuse_duplicate
   [ "$connected" -eq "$count" ] || give_up 'the first use needs every lock server'
+  [ -z "$only_looks" ] || reply 'done'
   set +f
   set -- "$scratch/$randomness".store.*
   set -f
@@ -461,7 +491,7 @@ find_group() {
   [ -n "$found" ] || form_group
   case $found in *' '*) give_up 'the listed servers belong to different groups; correct lock_servers' 78 ;; esac
   [ "${found%%:*}" = "${group:-${found%%:*}}" ] ||
-    give_up 'the servers have other locks than this host has used. If that is intended, run init-lock --new-group' 78
+    refuse_group "the servers have the locks of group ${found%%:*}, but this client expects group $group"
   IFS=,
   # shellcheck disable=SC2086
   set -- $found
@@ -513,7 +543,7 @@ reply() {
   [ "$1" != held ] || echo "$asked_at" >"$output.sent"
   number=${best_pointer%%[.-]*}
   printf '%s\n' "dex-lock-reason ${2:-$reason}" "dex-lock-holder $best_token ${number:-0} $text" "dex-lock-stop $stop_timeout" \
-    "dex-lock-gateway-1 $1 $group $attempt $token $timeout end"
+    "dex-lock-gateway-1 $1 ${group:--} $attempt $token $timeout end"
   exit 0
 }
 
@@ -549,7 +579,8 @@ acquire_directly() {
   reply busy
 }
 
-note_own() { ! is_own || own=1 previous=$its_previous; }
+# A hint from another group must not count, or a holder whose group was replaced could renew a lock that it has never claimed.
+note_own() { [ "${proposed%%:*}" != "$group" ] || ! is_own || own=1 previous=$its_previous; }
 
 # A failed claim can leave a higher token on a server. If that pointer was available before a round that a majority then
 # confirms, the claim can never be granted, so the holder may replace it. note_failed_claim must run before that round.
@@ -597,6 +628,7 @@ probe_servers() {
     ask_all probe || ask_all probe || no_majority
     untested='' && for_each_server note_writable
   done
+  refuse_duplicate
   reply 'done'
 }
 
@@ -627,7 +659,8 @@ serve_call() {
   deadline=$((sent + limit + number)) round=0 batch=0 unreadable='' members='' has_failed='' needs_all='' awaits_all=''
   smaller $((limit / 2)) 7
   if [ -n "$is_shared" ]; then larger "$number" 1; else larger "$number" 3; fi
-  repeat_after=$number previous=- cache=${prefix}direct
+  repeat_after=$number previous=- duplicate='' cache=${prefix}direct
+  identify_clock
   case $call:$attempt in acquire:- | restart:-) false ;; *) draw_randomness ;; esac ||
     refuse 78 'cannot draw a random ID; the direct mode needs /dev/urandom, and an od or hexdump that works'
   randomness=$drawn connection=$drawn
@@ -636,7 +669,8 @@ serve_call() {
   case $user$host$owner_command in *[!A-Za-z0-9._@+-]*) who=unknown ;; *) who=$user@$host%20pid%20$owner_pid%20$owner_command ;; esac
   [ -d "$cache" ] || mkdir -p -- "$cache" || refuse 74 "cannot create $cache; free disk space, or set DEXLOCK_STATE"
   seconds=$((timeout + stop_timeout + (timeout + stop_timeout) / 100))
-  if [ -z "$group" ] || [ "$program" = init-lock ]; then find_group; fi
+  # A configured ID does not show that the list has all members, so only a group that was found with this list needs no check.
+  if [ "$known" != "$group direct" ] || [ "$program" = init-lock ]; then find_group; fi
   case $call in
     acquire | restart) acquire_directly ;;
     renew | transfer) renew_directly ;;

@@ -344,6 +344,79 @@ skip_an_hour_after() {
   DEXLOCK_SERVERS='s1 alias s3' run -1 get b y
 }
 
+@test "init-lock refuses a server that is listed twice, even after the first use" {
+  on a init-lock
+  DEXLOCK_SERVERS='s1 ssh://s1 s2' run -78 on b init-lock
+  [[ $output == *'ssh://s1 is listed twice'* ]]
+  ln -s s1 alias
+  # The majority is complete only after both names of s1 have answered.
+  before_login "case \$* in *' s2 '*) until [ -e $PLACE/host.b/*/*/*/*.1.1 ] && [ -e $PLACE/host.b/*/*/*/*.1.2 ]; do sleep 0.1; done ;; esac"
+  DEXLOCK_SERVERS='s1 alias s2' run -78 on b init-lock x 600
+  [[ $output == *'alias and an earlier entry in lock_servers lead to one store'* ]]
+}
+
+# name_group HOST writes the ID that init-lock prints into the configuration.
+name_group() {
+  run -0 on "$1" init-lock --verbose x 600
+  [[ $output =~ 'have group '([0-9a-f]+)';'.*conf/group ]]
+  echo "${BASH_REMATCH[1]}" >conf/group
+}
+
+@test "a host without state refuses empty servers and another group if its configuration names one" {
+  echo s1 >conf/lock_servers
+  name_group a
+  get b
+  echo s2 >conf/lock_servers
+  run -78 get c
+  [[ $output == *'is empty'*"conf/group names group $(<conf/group)"* ]]
+  [ ! -e s2/.dex-lock ]
+  # The file applies only to its own list, and the variable to either.
+  DEXLOCK_SERVERS=s2 get d y
+  DEXLOCK_SERVERS=s2 DEXLOCK_GROUP=$(<conf/group) run -78 get d
+  run -78 get c
+  [[ $output == *'the servers have the locks of group'*'conf/group names'* ]]
+  run -0 on c init-lock --new-group x 600
+  [[ $output =~ 'conf/group names'.*'put '([0-9a-f]+)' there' ]]
+  group=${BASH_REMATCH[1]}
+  run -78 get c
+  echo "$group" >conf/group
+  get c
+}
+
+@test "dex-show creates nothing on empty servers" {
+  ln -s "$CLIENT/../compat/dex-show" dex-show
+  CLIENT=$PLACE run -0 on a dex-show x
+  [[ $output == 'here: '*'it has no holder' ]]
+  run ! compgen -G 's?/.dex-lock*'
+  get a
+  CLIENT=$PLACE run -0 on a dex-show x
+  [[ $output == *'held by'* ]]
+}
+
+@test "a configured group does not allow a part of its servers" {
+  name_group a
+  eventually is_on_all_servers a
+  echo s1 >conf/lock_servers
+  run -78 get b y
+  [[ $output == *'the group has 3 servers, but 1 are listed'* ]]
+}
+
+has_hints_for_all_servers() {
+  get a && [ "$(cat host.a/*/*/view.*.x | grep -c :606:)" = 3 ]
+}
+
+@test "a hold does not continue in a group that has replaced its own" {
+  # The holder keeps its outdated hint for s3, because it never reaches the new s3.
+  eventually has_hints_for_all_servers
+  mkdir -p new/s{1,2,3}
+  before_login "LOCAL_SERVERS=$PLACE/new"
+  name_group b
+  touch new/s3/down
+  get b
+  run -1 get a
+  [[ $output == *'lost: '* ]]
+}
+
 # create_stores SERVER... leaves a store without a group on each server.
 create_stores() {
   mkdir -p dead && touch dead/down

@@ -349,6 +349,59 @@ END
   [[ $output == *"s2: this gateway uses the locks of group"* ]]
 }
 
+name_group() {
+  run -0 client init-lock --verbose
+  [[ $output =~ 'have group '([0-9a-f]+)';' ]]
+  group=${BASH_REMATCH[1]}
+  echo "$group" >"$CLIENT/conf/group"
+}
+
+@test "a configured group is required although neither the client nor the gateway has state" {
+  echo s1 >"$CLIENT/conf/gateways"
+  name_group
+  tcp_server second
+  tee "$GATEWAYS/s1/conf/lock_servers" "$CLIENT/conf/lock_servers" <conf/lock_servers
+  run -78 get
+  [[ $output == *"the client's configuration names group"*"$CLIENT/conf/group names group $group"* ]]
+  # An older gateway forms a group on the empty server, but takes no lock there.
+  touch "$GATEWAYS/s1/old"
+  run get
+  [[ $status != 0 && $output == *'this gateway uses the locks of group'* ]]
+  rm "$GATEWAYS/s1/old"
+  run -0 client init-lock --new-group
+  [[ $output =~ "names group $group".*'put '([0-9a-f]+)' there' ]]
+  echo "${BASH_REMATCH[1]}" >"$CLIENT/conf/group"
+  [ "$(get)" -eq 1 ]
+}
+
+@test "dex-show forms no group on empty servers" {
+  ln -s "$SHELL_CLIENT/../compat/dex-show" "$CLIENT"
+  SHELL_CLIENT=$CLIENT run -0 client dex-show x
+  [[ $output == *'it has no holder' ]]
+  run dex-lock status --json
+  [[ ${output// /} == *'"group":null'* ]]
+  get
+}
+
+@test "a group ID is read as people save it, and the variable comes first" {
+  name_group
+  printf '\357\273\277# Production\r\n "%s" \r\n' "${group^^}" >"$CLIENT/conf/group"
+  for CLIENT_SHELL in "${SHELLS[@]}"; do get; done
+  CLIENT_SHELL="sh"
+  DEXLOCK_GROUP=abc run -78 get y
+  [[ $output == *'DEXLOCK_GROUP names group abc'* ]]
+  DEXLOCK_GROUP='' run -78 get y
+  mv "$CLIENT"/conf/{group,Group.txt}
+  run -78 get y
+  [[ $output == *'rename it to group'* ]]
+  for text in '' "$group $group" "group=$group"; do
+    echo "$text" >"$CLIENT/conf/group"
+    run -78 get y
+    [[ $output == *'conf/group must contain one group ID'* ]]
+  done
+  DEXLOCK_GROUP=" $group"$'\r' get y
+}
+
 @test "a directory needs a single gateway, and a hold survives the loss of that gateway's state" {
   one_store
   tee "$GATEWAYS"/s{1,2}/conf/lock_servers "$CLIENT/conf/lock_servers" <conf/lock_servers

@@ -86,7 +86,7 @@ gateways_answer() { returns 0 init-lock "verify-port.$$"; }
 
 enter_scratch "${TMPDIR:-/tmp}"
 write_stand_in
-unset DEXLOCK_OWNER DEXLOCK_SERVERS
+unset DEXLOCK_GROUP DEXLOCK_OWNER DEXLOCK_SERVERS
 DEXLOCK_CONF=$place/conf DEXLOCK_STATE=$place DEXLOCK_SSH=$place/ssh
 export DEXLOCK_CONF DEXLOCK_STATE DEXLOCK_SSH
 check "a script acquires, renews and releases a lock" holds_a_lock
