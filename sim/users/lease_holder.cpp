@@ -144,9 +144,9 @@ void LeaseHolder::release(bool job_done) {
     lease_->note_job_done();
   }
   // A set releases its members one by one, so it has to exist even if its process is killed.
+  // The callback must not keep it, because a failed release becomes pending only once it is gone.
   const auto set = clients_.size() > 1 ? lease_ : nullptr;
-  lease_->start_release(2 * terms_.lease,
-                        while_current([this, job_done, set](const Result<void>& done) {
+  lease_->start_release(2 * terms_.lease, while_current([this, job_done](const Result<void>& done) {
                           on_release_outcome(done, job_done);
                         }));
 }

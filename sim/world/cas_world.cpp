@@ -117,6 +117,9 @@ void CasWorld::restore() {
   for (const auto& user : users_) {
     user->kill();
   }
+  for (const auto& host : sim_.hosts) {
+    host->end_processes();  // A user's earlier process may still be withdrawing its request.
+  }
   server_.restore_backup();
 }
 

@@ -4,7 +4,10 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
+#include "sim/runtime/process.hpp"
+#include "sim/world/cas_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/world.hpp"
 
@@ -117,6 +120,42 @@ TEST(SimulatorRegression, AClientIsServedIfOthersFormTheGroupWhileItConnects) {
     const RunReport report = FormingWorld(scenario, seed, Plant::none, false).run();
     EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
   }
+}
+
+// A process that is still withdrawing a request before it exits belongs to no user.
+TEST(SimulatorRegression, ARestoreAlsoStopsAProcessThatBelongsToNoUser) {
+  struct RestoredWorld : CasWorld {
+    using CasWorld::CasWorld;
+    void add_users() override {
+      CasWorld::add_users();
+      exiting = any_host().spawn();
+    }
+    void on_healed() override { was_stopped = exiting.expired(); }
+
+    std::weak_ptr<Process> exiting;
+    bool was_stopped = false;
+  };
+  Scenario scenario;
+  scenario.cas = CasFlavor::postgresql;
+  scenario.servers = scenario.members = scenario.clients = 1;
+  scenario.faulty = 20s;
+  scenario.restore_every = scenario.hold_max = scenario.think_max = scenario.patience_max = 1s;
+  RestoredWorld world(scenario, 1, Plant::none, false);
+  EXPECT_FALSE(world.run().finding);
+  EXPECT_TRUE(world.was_stopped);
+}
+
+TEST(SimulatorRegression, AnExitAfterTheFailedReleaseOfASetDoesNotCountAsClean) {
+  expect_no_finding(Seen::sets_held, [](Scenario& scenario) {
+    scenario.servers = scenario.clients = 1;
+    scenario.locks = 3;
+    scenario.modes = ModeKind::shared_too;
+    scenario.rests = true;
+    scenario.exit_share = 1'000'000;
+    scenario.hold_max = 1s;
+    scenario.process_restart_every = 5s;
+    scenario.down_max = 10s;
+  });
 }
 
 }  // namespace
