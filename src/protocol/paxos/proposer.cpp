@@ -106,7 +106,9 @@ void Proposer::start_above(std::uint64_t round) {
 }
 
 void Proposer::skip_rounds_if_overtaken(std::uint32_t count) {
-  if (round_seen_ > round_used_) {
+  // A rival with a higher proposer ID also wins in the same round.
+  const auto is_low = [](const auto& reply) { return has_verdict(reply, Verdict::low); };
+  if (round_seen_ > round_used_ || std::ranges::any_of(replies_, is_low)) {
     start_above(round_seen_ + count);
   }
 }

@@ -412,6 +412,12 @@ NextStep Acquiring::on_failed(SessionStep& step, Attempts& attempts, Contender& 
   // Some servers protect a holder that the newest value no longer lists, because a release or an
   // eviction stopped halfway. The next attempt lets the change function decide from a majority.
   insists_ = refused != nullptr && refused->held;
+  // Other clients yield to the first waiter, so the lock stays idle while its ballot is too low.
+  if (contender.place().has_ticket() && contender.rank() == 0) {
+    retries_ = true;
+    attempts.back_off_and_skip_rounds(step.now);
+    return Stay{};
+  }
   return retry(step.now, attempts);
 }
 

@@ -6,12 +6,17 @@
 // removed it. A server that has not replied may have accepted the proposal, and another client may
 // have completed it, so a majority of refusals proves nothing.
 //
+// A server that has missed a break accepts the proposal. The client reads that server again after
+// a refusal has shown a newer record without the holder. If the server has made no promise since,
+// no client has built on its copy, so the newer record does not come from this release.
+//
 // The result is only reported to the holder. No grant depends on it.
 //
 // Threads: one.
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -33,6 +38,10 @@ class ReleaseEvidence {
   void expect(OpId removal) { removal_ = removal; }
   void on_proposed(AttemptId attempt, const Record& value, std::size_t servers);
   void on_reply(std::size_t server, AttemptId attempt, const Answer& answer);
+  // Returns true if the servers should be read before the next prepare changes their promises.
+  [[nodiscard]] bool needs_read() const;
+  // Requires: needs_read().
+  void on_read_sent(AttemptId attempt) { proposals_.back().read = attempt; }
 
   // `chosen` is the record that completed the release.
   [[nodiscard]] bool was_taken_away(const Record& chosen) const;
@@ -42,10 +51,20 @@ class ReleaseEvidence {
 
  private:
   struct Proposal {
+    // Returns how many servers have accepted the proposal, and have provably not passed it on.
+    [[nodiscard]] std::size_t unused_votes() const;
+    [[nodiscard]] bool had_no_effect() const;
+    [[nodiscard]] bool awaits_replies() const;
+
     AttemptId attempt{};
     std::size_t servers = 0;
-    std::set<std::size_t> refused_by;
-    bool accepted = false;
+    std::set<std::size_t> refused_by{};
+    // This is the newest record without the holder that a refusal has shown before the read.
+    std::optional<Ballot> gone_at{};
+    std::optional<AttemptId> read{};
+    // These are the servers' promises when they accepted the proposal, and when they were read.
+    std::map<std::size_t, Ballot> votes{};
+    std::map<std::size_t, Ballot> reads{};
   };
 
   FencingToken token_;

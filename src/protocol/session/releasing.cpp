@@ -258,6 +258,9 @@ NextStep Releasing::on_outcome(SessionStep& step, Attempts& attempts, const Cont
       return on_chosen(step, attempts, history, *chosen);
     }
   }
+  if (evidence_ && evidence_->needs_read()) {
+    evidence_->on_read_sent(attempts.send_to_all(step, Read{}));
+  }
   const auto* declined = std::get_if<DeclinedBy>(&outcome);
   if (declined != nullptr && declined->declined == Declined::too_new) {
     step.report(Closed{declined->declined, declined->base});
