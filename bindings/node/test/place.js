@@ -28,7 +28,7 @@ export async function eventually(isTrue) {
   }
 }
 
-export function usePlace() {
+export function usePlace(serverNames = ["a", "b", "c"]) {
   const place = mkdtempSync(join(tmpdir(), "dexlock."));
 
   before(async () => {
@@ -41,7 +41,7 @@ export function usePlace() {
     if (process.env.DEXLOCK_BIN) {
       process.env.PATH = `${process.env.DEXLOCK_BIN}:${process.env.PATH}`;
     }
-    const sockets = ["a", "b", "c"].map((name) => join(place, `${name}.sock`));
+    const sockets = serverNames.map((name) => join(place, `${name}.sock`));
     writeFileSync(join(place, "lock_servers"), sockets.map((socket) => `unix:${socket}`).join(" "));
     for (const socket of sockets) {
       servers.push(start(SERVER, ["run", `${socket}.store`, "--listen", `unix:${socket}`], {stdio: "ignore"}));

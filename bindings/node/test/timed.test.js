@@ -7,9 +7,9 @@ import {test} from "node:test";
 import * as dexlock from "../dexlock.js";
 import {isFree, usePlace} from "./place.js";
 
-usePlace();
+usePlace(["a", "b"]);
 
-// The release can prove the break only if every server replies within 0.3 seconds.
+// The proof of the break needs the reply of every server. In a group of two, the release waits for both.
 test("the release of a broken lock is a loss", async () => {
   await assert.rejects(dexlock.withLock("b", {timeout: 3_600_000}, async (lock) => {
     execFileSync("dex-lock", ["break", "b", "--token", String(lock.token)], {stdio: "ignore"});

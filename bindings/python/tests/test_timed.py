@@ -6,8 +6,10 @@ from place import PlaceTest
 
 class TimedTest(PlaceTest):
 
-    # The release can prove the break only if every server replies within 0.3 seconds.
+    # The proof of the break needs the reply of every server. In a group of two, the release waits for both.
     def test_leaving_a_block_after_a_break_raises_lost(self):
+        servers = self.place / "lock_servers"
+        servers.write_text(" ".join(servers.read_text().split()[:2]))
         for options, name, next_holder in [({}, "x", True), ({}, "x", False), ({"shared": True}, "x", True),
                                            ({"also": ["y"]}, "y", True)]:
             with self.subTest(options), self.assertRaisesRegex(dexlock.Lost, "taken away"):
