@@ -135,10 +135,16 @@ void Rescuer::await_retirement(Process& process) {
   Server& server = *returning_.back();
   last_error_ = server.name() + " has come back, and still votes";
   server.come_back();
-  const auto inspector = make_inspector(process, host_.context_for(addresses_of(list_)), {});
+  const ClientContext context = host_.context_for(addresses_of(list_));
+  const auto inspector = make_inspector(process, context, {});
   static_cast<void>(inspector->lock(kLockName));
+  const std::string address = addresses_of({&server}).front();
   for (const std::string& problem : inspector->check_lost_servers()) {
     note(problem);
+    if (problem.ends_with("dex-lock retire " + address)) {
+      const auto retired = retire_server(process, context, address);
+      note(retired ? "has retired " + address : retired.error().text);
+    }
   }
   const auto& group = server.identity().proposed;
   if (!group || std::ranges::count(group->members, server.identity().incarnation) == 0) {

@@ -53,7 +53,7 @@ void Retirer::visit(Process& process, const Server& target, const ServerIdentity
   };
   const Config config = host_.context_for({target.address()}).config;
   FormerMembers former(process, config);
-  former.visit(config.servers.front(), witness);
+  former.visit(config.servers.front(), witness, FormerMembers::Purpose::retire);
   for (const auto stage : {FormerMembers::Stage::connecting, FormerMembers::Stage::retiring}) {
     former.wait_while(stage, process.steady_now() + std::chrono::seconds(1));
   }

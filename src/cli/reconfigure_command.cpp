@@ -17,6 +17,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admin_support.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/reconfigure.hpp"
 
@@ -147,14 +148,24 @@ int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, boo
   if (is_from_minority) {
     complain(
         "keep the lost servers off until every client has the new lock_servers, because they could "
-        "grant the same locks to clients with the old list; if one returns, run dex-lock status "
-        "to retire it");
+        "grant the same locks to clients with the old list; if one returns, run dex-lock retire "
+        "with its address");
   }
   return print(json ? plan_json(plan, &done)
                     : fmt::format("done: epoch {}, {}, unavailable for {}. Update "
                                   "lock_servers on the other clients {}\n",
                                   done.epoch, plural(done.locks, "lock"), shown_time(done.pause),
                                   is_from_minority ? "now" : "when convenient"));
+}
+
+int print_member_plan(const ReconfigurationPlan& plan, bool json) {
+  if (json || plan.changes) {
+    return print(json ? plan_json(plan, nullptr) : plan_text(plan));
+  }
+  for (const std::string& note : plan.notes) {
+    complain("note: " + note);
+  }
+  return print("the group already matches lock_servers: nothing to do\n");
 }
 
 // Prints the plan, asks for confirmation, and carries the change out.
@@ -166,6 +177,11 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
     }
     progress.show(activity_of(state.stage), state.done, state.total);
   };
+  if (dry_run) {
+    const auto preview = preview_reconfiguration(options);
+    progress.clear();
+    return preview ? print_member_plan(*preview, json) : failed_by(preview.error());
+  }
   auto change = Reconfiguration::prepare(options);
   progress.clear();
   if (!change) {
@@ -177,15 +193,11 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
                          plural(earlier.locks, "lock")));
     report_damaged_locks(earlier);
   }
-  if (!json) {
-    const std::string text =
-        plan.changes ? plan_text(plan) : "the group already matches lock_servers: nothing to do\n";
-    if (const int said = print(text); said != 0) {
-      return said;
-    }
+  if (!plan.changes) {
+    return print_member_plan(plan, json);
   }
-  if (!plan.changes || dry_run) {
-    return json ? print(plan_json(plan, nullptr)) : static_cast<int>(ExitStatus::ok);
+  if (const int said = json ? 0 : print(plan_text(plan)); said != 0) {
+    return said;
   }
   if (!yes && !is_confirmed("the servers were not changed")) {
     return static_cast<int>(ExitStatus::usage);

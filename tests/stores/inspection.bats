@@ -1,6 +1,14 @@
 # The commands that only read.
 bats_require_minimum_version 1.5.0
 load store.bash
+load ../lib/looking.bash
+
+# bats test_tags=native,postgresql
+@test "no command that looks forms a group" {
+  look_with_all
+  run -0 dex-lock status --patience "$PATIENCE"
+  [[ $output == *"no group yet"* ]]
+}
 
 @test "status, list, show, check, history and doctor describe the locks" {
   run -0 dex-lock status

@@ -35,8 +35,8 @@ class JobInspector : public Inspector {
   // Returns what the connections and the latest call of locks() show about the servers.
   [[nodiscard]] virtual StoreFacts store_facts() const = 0;
 
-  // Retires the servers that have returned after a recovery, and returns a line for each. Call it
-  // after a reading, which finds the group.
+  // Returns a line for each server that has returned after a recovery, and retires those in this
+  // host's own list. Call it after a reading, which finds the group.
   [[nodiscard]] virtual std::vector<std::string> check_lost_servers() = 0;
 
   // Waits for the logins that a live reading does not wait for, so that the first one is true.

@@ -68,6 +68,14 @@ Diagnosis diagnose_lost_server(const std::string& address, const FormerMembers::
       found.text = "this former member grants locks too, because it was recovered separately";
       found.remedy = "decide which servers to keep, then stop the others and empty their stores";
       break;
+    case returned:
+      found.grade = Grade::fail;
+      found.text = "this former member has returned with its old locks, and may still grant them";
+      found.remedy =
+          "if the recovery was only a rehearsal on a copy, stop the rehearsal's servers and leave "
+          "this one alone; otherwise, run dex-lock retire " +
+          address;
+      break;
     case retired:
       found.grade = Grade::warn;
       found.text = "this former member had returned with its old locks, and is now retired";
@@ -141,7 +149,10 @@ LostServerCheck::LostServerCheck(BlockingQueries& queries, const GroupMembers& s
   for (const std::string& address : addresses) {
     if (const auto entry = parse_server_entry(address);
         entry && entry->capabilities.changes_members) {
-      former_.visit(*entry, witness);
+      // After a recovery was rehearsed on a copy, the stored addresses lead to production.
+      const bool is_listed = std::ranges::count(saved.listed(), address) > 0;
+      former_.visit(*entry, witness,
+                    is_listed ? FormerMembers::Purpose::retire : FormerMembers::Purpose::report);
     } else {
       read_error_ = address + " is not the address of an SSH server, native server or directory";
     }

@@ -1,8 +1,8 @@
 // The addresses of the servers that recoveries have given up, and the check that none has returned.
 //
 // The group stores the addresses as the value of an ordinary lock, which every released server can
-// keep and every membership change copies. They only say where to look. The store that answers
-// decides whether anything is retired.
+// keep and every membership change copies. They only say where to look. A server is retired
+// only if this host's own list names it.
 //
 // Threads: one, which drives the runtime.
 #pragma once

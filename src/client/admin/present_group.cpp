@@ -78,21 +78,16 @@ AddressList addresses_for(const Group& group, const AddressById& reached, Addres
   return list;
 }
 
-Error two_groups(const std::string& old_servers, const std::string& new_servers,
-                 const std::string& otherwise) {
+constexpr std::string_view kSecondGroupHelp =
+    "see \"If a second group has formed\" in docs/reference/servers.md";
+
+Error two_groups(const std::string& from, const std::string& listed) {
   return Error{
       Errc::bad_config,
-      fmt::format(
-          "the old and new servers form two separate groups, so two clients could hold the same "
-          "lock at once | old servers: {0} | new servers: {1} | a client probably used the new "
-          "servers before the locks were moved | to keep the locks of both groups, use dex-lock "
-          "migrate --all{2} | to keep only the locks of the old servers: | 1. restore the old "
-          "lock_servers file on every client, and wait for jobs that use the new servers to finish"
-          " | 2. empty the store directory on each new server | 3. on this host, list the new "
-          "servers in lock_servers and run dex-lock reconfigure --from '{0}' | 4. list the new "
-          "servers on the other clients, and run init-lock --new-group on those that used them "
-          "too early",
-          old_servers, new_servers, otherwise)};
+      fmt::format("cannot move the locks, because the lists lead to two separate groups, and each "
+                  "can grant the same lock | servers in --from: {} | configured servers: {} | "
+                  "check both lists | to merge the groups, run dex-lock migrate --all; {}",
+                  from, listed, kSecondGroupHelp)};
 }
 
 std::string list_text(const AddressList& list) { return fmt::format("{}", fmt::join(list, " ")); }
@@ -185,8 +180,7 @@ class GroupSearch {
       }
     }
     if (!ids.empty() && !ids.contains(id_)) {
-      return std::unexpected(
-          two_groups(list_text(from), list_text(shown_names(target.config())), ""));
+      return std::unexpected(two_groups(list_text(from), list_text(shown_names(target.config()))));
     }
     return {};
   }
@@ -275,18 +269,19 @@ class GroupSearch {
 
 Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target) {
   std::optional<Group> latest;
+  std::string previous;
   for (std::size_t index = 0; index < target.size(); ++index) {
     const Group* group = group_at(target, index);
     if (group == nullptr) {
       continue;
     }
     if (latest && latest->id != group->id) {
-      return fail(
-          Errc::bad_config,
-          target.server(index).shown +
-              " belongs to a different group than the other servers in the new list; remove it "
-              "from the list, or empty its store directory if no client needs its locks");
+      return fail(Errc::bad_config,
+                  fmt::format("{} and {} belong to different groups; list only the servers of the "
+                              "group that you want to change, and servers without locks",
+                              previous, target.server(index).shown));
     }
+    previous = target.server(index).shown;
     const bool votes = target.server(index).greeting->identity.active.has_value();
     if (!latest || latest->epoch < group->epoch || (latest->epoch == group->epoch && votes)) {
       latest = *group;
@@ -317,19 +312,19 @@ Result<PresentGroup> find_present_group(const ClientContext& context, const Bloc
   return present;
 }
 
-Result<void> check_no_second_group(const ClientContext& context, const Group& group) {
+std::optional<std::string> second_group_note(const ClientContext& context, const Group& group) {
   if (group.epoch.value > 1) {  // Its members were chosen by an earlier reconfigure.
-    return {};
+    return std::nullopt;
   }
-  const std::string listed = list_text(shown_names(context.config));
   for (const UsedGroup& other : other_groups(context.paths, group.id)) {
     if (!other.is_local && !other.servers.empty()) {
-      return std::unexpected(two_groups(
-          list_text(other.servers), listed,
-          fmt::format(" | if the groups are meant to be separate, pass --from '{}'", listed)));
+      return fmt::format(
+          "this host has also used a separate group on {}, whose locks stay there | if you meant "
+          "to move them, two clients can now hold the same lock; {}",
+          list_text(other.servers), kSecondGroupHelp);
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 std::vector<std::string> member_addresses(const BlockingQueries& servers, const Group& group) {

@@ -43,9 +43,10 @@ struct PresentGroup {
                                                       const std::optional<std::string>& from,
                                                       const std::vector<std::string>& usual_list);
 
-// Fails if the new list is a complete group of its own while this host also uses another group. A
-// client has then probably used the new list before the locks were moved.
-[[nodiscard]] Result<void> check_no_second_group(const ClientContext& context, const Group& group);
+// Returns a note if this host has also used a group other than `group`. A client may have used the
+// new list before the locks were moved, but the groups may just as well be meant to be separate.
+[[nodiscard]] std::optional<std::string> second_group_note(const ClientContext& context,
+                                                           const Group& group);
 
 // Returns the address in `servers` of each member of `group`, in the order of its members.
 [[nodiscard]] std::vector<std::string> member_addresses(const BlockingQueries& servers,

@@ -162,6 +162,7 @@ struct ChangeRequest {
   std::vector<std::string> usual_list = {};
   std::optional<Epoch> raise_to = {};  // The change keeps the members and approaches this epoch.
   bool follows_damage = false;  // An earlier change of this command could not copy some locks.
+  bool is_dry_run = false;
 };
 
 bool has_damaged_locks(const Reconfigured& done) {
@@ -226,9 +227,8 @@ class MemberChange final : public Reconfiguration {
       }
       return std::unexpected(planned.error());
     }
-    // This finishes a recovery that was interrupted.
     if (!plan_.changes && !request_.raise_to) {
-      TRY(publish_lost_servers(runtime_, context_, group_));
+      TRY(conclude_without_change());
     }
     planned_at_ = runtime_.steady_now();
     for (const ChangeReport& earlier : completed) {
@@ -240,7 +240,6 @@ class MemberChange final : public Reconfiguration {
   }
 
   [[nodiscard]] const ReconfigurationPlan& plan() const override { return plan_; }
-  [[nodiscard]] const Group& group() const { return group_; }
   // Returns why the change cannot skip epochs, or an empty string.
   [[nodiscard]] const std::string& jump_obstacle() const { return jump_obstacle_; }
 
@@ -256,6 +255,14 @@ class MemberChange final : public Reconfiguration {
   }
 
  private:
+  Result<void> conclude_without_change() {
+    if (auto note = options_.from ? std::nullopt : second_group_note(context_, group_)) {
+      plan_.notes.push_back(std::move(*note));
+    }
+    // This finishes a recovery that was interrupted.
+    return request_.is_dry_run ? Result<void>() : publish_lost_servers(runtime_, context_, group_);
+  }
+
   Result<Reconfigured> begin_next_epoch() {
     TRY(create_stores());
     Group next = wanted();
@@ -409,7 +416,12 @@ class MemberChange final : public Reconfiguration {
         (stuck_ && is_same(stuck_->first))) {
       return false;
     }
-    const auto done = complete_change(change, false);
+    const auto done =
+        request_.is_dry_run
+            ? fail(Errc::no_quorum,
+                   "cannot show a plan, because an earlier change of servers is unfinished; to "
+                   "finish it, run dex-lock reconfigure without --dry-run")
+            : complete_change(change, false);
     if (done) {
       completed.emplace_back(*done).group = change;
     } else {
@@ -469,10 +481,13 @@ class MemberChange final : public Reconfiguration {
   }
 
   [[nodiscard]] Error cannot_complete(const Error& why) const {
-    return Error{why.code,
-                 "an earlier membership change cannot be completed: " + why.text +
-                     " | if the required servers are permanently lost, pass --from-minority " +
-                     (stuck_ ? stuck_->first.id : group_.id)};
+    return request_.is_dry_run
+               ? why
+               : Error{
+                     why.code,
+                     "an earlier membership change cannot be completed: " + why.text +
+                         " | if the required servers are permanently lost, pass --from-minority " +
+                         (stuck_ ? stuck_->first.id : group_.id)};
   }
 
   // Sets group_. After the loss of a majority, it may connect to more servers.
@@ -544,6 +559,10 @@ class MemberChange final : public Reconfiguration {
           "an earlier reconfigure did not finish moving the locks to {}; that move will be "
           "completed first if those servers are available, and canceled otherwise",
           fmt::join(pending->addresses, " ")));
+    } else if (request_.is_dry_run && present.unfinished) {
+      plan_.notes.emplace_back(
+          "an earlier change of servers is unfinished; without --dry-run, the command first tries "
+          "to finish it, which can change this plan");
     }
     return {};
   }
@@ -763,11 +782,16 @@ Result<std::unique_ptr<MemberChange>> prepared(const ChangeRequest& request) {
 Result<std::unique_ptr<Reconfiguration>> prepare_reconfiguration(
     Runtime& runtime, const ClientContext& context, const ReconfigurationOptions& options,
     const std::vector<std::string>& usual_list, std::shared_ptr<void> resources) {
-  auto change = prepared({std::move(resources), runtime, context, options, usual_list});
-  if (change && !(*change)->plan().changes && !options.from) {
-    TRY(check_no_second_group(context, (*change)->group()));
-  }
-  return change;
+  return prepared({std::move(resources), runtime, context, options, usual_list});
+}
+
+Result<ReconfigurationPlan> preview_reconfiguration(Runtime& runtime, const ClientContext& context,
+                                                    const ReconfigurationOptions& options,
+                                                    const std::vector<std::string>& usual_list) {
+  ChangeRequest request{nullptr, runtime, context, options, usual_list};
+  request.is_dry_run = true;
+  TRY_ASSIGN(const auto change, prepared(request));
+  return change->plan();
 }
 
 Result<void> change_to_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {

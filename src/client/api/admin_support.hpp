@@ -1,11 +1,12 @@
-// Reports whether the configured lock servers support an administrative command, so that the
+// Reports what an administrative command would do on the configured lock servers, so that the
 // program neither recommends it nor asks for confirmation in vain.
 //
-// Threads: any. These calls read the configuration, and contact no server.
+// Threads: any. These calls read the configuration. Only the preview contacts servers.
 #pragma once
 
 #include "client/backends/capabilities.hpp"
 #include "dexlock/error.hpp"
+#include "dexlock/reconfigure.hpp"
 
 namespace dexlock {
 
@@ -17,5 +18,8 @@ struct MigrationOptions;
 [[nodiscard]] Result<Restore> configured_restore_method();
 // Returns true if the old servers of this migration support `migrate --all`.
 [[nodiscard]] bool can_migrate_all(const MigrationOptions& options);
+// Returns the plan for `reconfigure --dry-run`. It leaves an interrupted change unfinished.
+[[nodiscard]] Result<ReconfigurationPlan> preview_reconfiguration(
+    const ReconfigurationOptions& options);
 
 }  // namespace dexlock

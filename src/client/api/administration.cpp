@@ -14,6 +14,7 @@
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/host_examination.hpp"
+#include "client/admin/member_change.hpp"
 #include "client/api/admin_support.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
@@ -66,6 +67,12 @@ Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
   TRY_ASSIGN(const auto context, ClientContext::load());
   const auto runtime = std::make_shared<SystemRuntime>();
   return prepare_reconfiguration(*runtime, context, options, usual_list(), runtime);
+}
+
+Result<ReconfigurationPlan> preview_reconfiguration(const ReconfigurationOptions& options) {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  SystemRuntime runtime;
+  return preview_reconfiguration(runtime, context, options, usual_list());
 }
 
 Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options) {

@@ -99,7 +99,15 @@ Result<Record> read_record(const std::string& name, milliseconds limit, const Cl
 Result<void> change_record(const std::string& name, RecordChange change,
                            const Client& client = default_client()) {
   TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
-  TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = std::move(change), .opens = true}));
+  LockEditor editor(call.engine(), name);
+  TRY(call.handle().result_of<std::vector<LockHolder>>([&](auto done) { editor.view(done); }));
+  // The change would be declined, but proposing it would create a lock with a mistyped name.
+  if (editor.is_unused()) {
+    return fail(Errc::lease_lost, "the lock is not held with this token");
+  }
+  const Alter alter{.change = std::move(change), .opens = true};
+  TRY_ASSIGN(const auto outcome,
+             call.handle().result_of<AmendOutcome>([&](auto done) { editor.amend(alter, done); }));
   TRY(changed(outcome));
   return {};
 }

@@ -36,6 +36,10 @@ void retire_if_needed(FormerMembers::Visit& visit, const ServerIdentity& store) 
     end_visit(visit, is_rival ? VisitStage::rival : VisitStage::harmless);
     return;
   }
+  if (visit.purpose == FormerMembers::Purpose::report) {
+    end_visit(visit, VisitStage::returned);
+    return;
+  }
   visit.stage = VisitStage::retiring;
   visit.link->change_group({.kind = GroupStep::Kind::enter, .group = *visit.witness.proposed},
                            [&visit](const Result<Group>& entered) {
@@ -62,7 +66,8 @@ bool needs_retiring(const ServerIdentity& store, const ServerIdentity& witness) 
 FormerMembers::FormerMembers(Runtime& runtime, Config config)
     : runtime_(runtime), config_(std::move(config)), timer_(runtime, [this] { expire(); }) {}
 
-void FormerMembers::visit(const ServerEntry& entry, const ServerIdentity& witness) {
+void FormerMembers::visit(const ServerEntry& entry, const ServerIdentity& witness,
+                          Purpose purpose) {
   Visit& one = visits_[entry.shown];
   const SteadyTime now = runtime_.steady_now();
   if (one.link && now < one.deadline) {
@@ -73,6 +78,7 @@ void FormerMembers::visit(const ServerEntry& entry, const ServerIdentity& witnes
       .on_greeting = [&one](const LinkGreeting& said) { retire_if_needed(one, said.identity); },
       .on_down = [&one](const Error& why) { fail_visit(one, why.text); }};
   one = {.error = {},
+         .purpose = purpose,
          .witness = witness,
          .deadline = now + kVisitLimit,
          .link = runtime_.make_link(config_, 0, std::move(handlers), {.looks = true})};

@@ -29,10 +29,22 @@ namespace dexlock {
 class FormerMembers {
  public:
   // A rival votes in the same group without being a member, and is not in an earlier epoch.
-  enum class Stage { connecting, unreachable, harmless, rival, retiring, retired, not_retired };
+  // A returned server needs retiring, but the visit was only meant to report it.
+  enum class Stage {
+    connecting,
+    unreachable,
+    harmless,
+    rival,
+    returned,
+    retiring,
+    retired,
+    not_retired
+  };
+  enum class Purpose { report, retire };
   struct Visit {
     Stage stage = Stage::connecting;
     std::string error;  // This says why the server is unreachable or was not retired.
+    Purpose purpose = Purpose::report;
     ServerIdentity witness;
     SteadyTime deadline;
     std::unique_ptr<Link> link;
@@ -41,9 +53,9 @@ class FormerMembers {
   // `config` says how to connect. Its list of servers is not used.
   FormerMembers(Runtime& runtime, Config config);
 
-  // Connects to the address, and retires its store if that is needed. It does nothing if the
+  // Connects to the address, and finds out whether its store needs retiring. It does nothing if the
   // address was visited in the last few seconds.
-  void visit(const ServerEntry& entry, const ServerIdentity& witness);
+  void visit(const ServerEntry& entry, const ServerIdentity& witness, Purpose purpose);
   // Drives the runtime until no visit is in `stage`, but not beyond `end`.
   void wait_while(Stage stage, SteadyTime end);
   [[nodiscard]] bool is_busy() const;

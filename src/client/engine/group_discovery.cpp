@@ -204,11 +204,17 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
   }
 }
 
+// A client that only reads retires no server that it has merely learned of.
+bool GroupDiscovery::may_retire(const ServerEntry& entry) const {
+  return servers_.settings_.creates_stores || has_address(search_.listed(), entry.shown);
+}
+
 void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIdentity& store) {
   for (const GroupServer& witness : servers_) {
-    if (witness.state.greeting && needs_retiring(store, witness.state.greeting->identity)) {
+    if (witness.state.greeting && needs_retiring(store, witness.state.greeting->identity) &&
+        may_retire(entry)) {
       const ServerIdentity& member = witness.state.greeting->identity;
-      former_members_.visit(entry, member);
+      former_members_.visit(entry, member, FormerMembers::Purpose::retire);
       if (member.proposed->epoch >= epoch_after_loss(store.proposed->epoch)) {
         hold_back_requests(member.proposed->epoch, retirement_wait(witness.state));
       }
@@ -228,8 +234,10 @@ void GroupDiscovery::visit_unheard_servers(const Group& next) {
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const ServerEntry& entry = servers_.config().servers[index];
-    if (servers_[index].is_unheard() && std::ranges::count(next.addresses, entry.shown) == 0) {
-      former_members_.visit(entry, witness->state.greeting->identity);
+    if (servers_[index].is_unheard() && std::ranges::count(next.addresses, entry.shown) == 0 &&
+        may_retire(entry)) {
+      former_members_.visit(entry, witness->state.greeting->identity,
+                            FormerMembers::Purpose::retire);
       hold_back_requests(next.epoch, retirement_wait(witness->state));
     }
   }

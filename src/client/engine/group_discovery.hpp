@@ -82,6 +82,7 @@ class GroupDiscovery final : private QueueOwner {
 
   void make_servers();
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
+  [[nodiscard]] bool may_retire(const ServerEntry& entry) const;
   void retire_if_former(const ServerEntry& entry, const ServerIdentity& store);
   void visit_unheard_servers(const Group& next);
   void hold_back_requests(Epoch recovered, SteadyTime::duration limit);

@@ -1,9 +1,12 @@
 #include "client/ops/lock_editor.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/record_description.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record_fields.hpp"
 
 namespace dexlock {
 namespace {
@@ -37,6 +40,16 @@ void LockEditor::view(Completion<std::vector<LockHolder>> done) {
              remember_seen();
              done(shown_holders(driver()->session(), now()));
            });
+}
+
+bool LockEditor::is_unused() {
+  const auto is_empty = [](const std::optional<State>& state) {
+    return state && !state->copied && state->accepted == Ballot{} &&
+           is_disposable(record_of(*state));
+  };
+  return has_viewed_ &&
+         std::cmp_greater_equal(std::ranges::count_if(driver()->session().states(), is_empty),
+                                majority(cluster().size()));
 }
 
 void LockEditor::amend(Amendment amendment, Completion<AmendOutcome> done) {

@@ -26,6 +26,8 @@ class LockEditor final : public LockOperation {
 
   // Returns the holders that a majority reports.
   void view(Completion<std::vector<LockHolder>> done);
+  // Returns true if the view has shown that a majority stores nothing for this name.
+  [[nodiscard]] bool is_unused();
   // Views the lock first if necessary, so that an outage is not reported as an unknown outcome.
   void amend(Amendment amendment, Completion<AmendOutcome> done);
   // Waits until a frozen lock has no holders, and evicts the dead ones.

@@ -337,7 +337,7 @@ refused() {
   listed new other
   on_host other operator get-lock job 600
   listed new a b other
-  refused 78 "belongs to a different group" --yes
+  refused 78 "belong to different groups" --yes
   echo etcd://127.0.0.1:1 >new/lock_servers
   refused 78 "etcdctl member" --yes
   listed new a b d

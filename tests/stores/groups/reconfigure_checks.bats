@@ -51,10 +51,11 @@ in_use_by_default() {
   get-lock --owner me job 600
   listed new d e f
   operator dex-lock run cron -- true
-  run -78 operator dex-lock reconfigure --yes
-  [[ $output == *"two separate groups"*"$(addresses a b c)"*"$(addresses d e f)"* ]]
+  # The groups could be meant to be separate, as they are after migrate has moved one lock.
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"also used a separate group on $(addresses a b c)"*"nothing to do"* && $output != *empty* ]]
   run -78 on_host fresh operator dex-lock reconfigure --yes --from "$(addresses a b c)"
-  [[ $output == *"two separate groups"* ]]
+  [[ $output == *"two separate groups"*"$(addresses a b c)"*"$(addresses d e f)"* && $output != *empty* ]]
   run -0 operator dex-lock reconfigure --yes --from "$(addresses d e f)"
   [[ $output == *"nothing to do"* ]]
   for name in d e f; do

@@ -54,22 +54,30 @@ redirects() { # SERVER
   [ "$(on_new_host env DEXLOCK_CONF="$PLACE/only" dex-lock list --json | json 'd["epoch"]')" -ge 2048 ]
 }
 
-@test "status, doctor and check --warnings on any host retire a returned server, and report it" {
+@test "status, doctor and check --warnings on any host report a returned server until it is retired" {
   recover_native
   monitor once backup --schedule @yearly
-  cp -R store-b before
+  up b
   for command in status 'doctor --clock-time 0' 'check --all --warnings'; do
-    rm -rf store-b reports
-    cp -R before store-b
-    up b
-    run ! redirects b
+    rm -f reports
     # shellcheck disable=SC2086  # The command has several words.
-    eventually reports 'b.sock: this former member had returned with its old locks, and is now retired' $command
-    lost b
-    up b
-    eventually redirects b
-    lost b
+    eventually reports 'b.sock: this former member has returned with its old locks' $command
+    grep "rehearsal.*run dex-lock retire $(address b)" reports
   done
+  run ! redirects b
+  monitor retire "$(address b)"
+  lost b
+  up b
+  eventually redirects b
+  run -0 monitor status --patience 60
+  [[ $output != *"former member"* ]]
+}
+
+@test "status retires a returned server that its own list names" {
+  recover_native
+  up b
+  listed new a d b
+  eventually eval 'monitor status; redirects b'
 }
 
 @test "the old list gives no held lock once a client has seen both sides, even without the survivor" {
@@ -90,7 +98,8 @@ redirects() { # SERVER
   lose_majority s1 s2 s3
   recover_to s1
   sshd_start 2
-  eventually reports 's2: this former member had returned' status
+  eventually reports 's2: this former member has returned' status
+  monitor retire s2
   eventually redirects s2
 }
 
@@ -127,6 +136,7 @@ redirects() { # SERVER
   recover_to a
   rm proxy.sock
   delaying proxy b enter
+  listed new a proxy c
   eventually reports 'proxy.sock: this former member has returned and may still grant locks' status --patience 1
   grep -F "run dex-lock retire $(address proxy)" reports
 }
@@ -147,7 +157,7 @@ redirects() { # SERVER
   operator dex-lock reconfigure --yes
   operator dex-lock prune --idle 0 --yes
   up b
-  eventually reports 'b.sock: this former member had returned' status
+  eventually reports 'b.sock: this former member has returned' status
 }
 
 @test "a second recovery from a lost server is reported, and so is a list that cannot be checked" {
