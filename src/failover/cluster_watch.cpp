@@ -207,6 +207,11 @@ std::string ClusterWatch::look() {
     return sights.error().text;
   }
   if (!sights->servers.has_majority()) {
+    // The operator may have corrected a refused list, or the ID of its group.
+    if (!sights->servers.usable && has_configuration_changed_()) {
+      inspector_.reset();
+      news_.reset();
+    }
     return availability_verdict(sights->servers) + server_errors(sights->servers, sights->troubles);
   }
   if (sights->servers.group.empty()) {  // the first report forms it, and greetings are from before

@@ -29,3 +29,17 @@ new_host_runs() {
   echo "$group" >conf/group
   new_host_runs
 }
+
+# bats test_tags=native
+@test "a supervisor starts its package only after the ID has been corrected" {
+  new_host_runs
+  reported 'd["group"]' >right
+  echo "$OTHER" >conf/group
+  package web
+  sed -i 's/^timeout = .*/timeout = 20/' conf/failover/web.conf
+  supervise a web
+  eventually grep -q "names group $OTHER" web-a.err
+  [ ! -e journal-web ]
+  mv right conf/group
+  eventually is_active a web
+}
