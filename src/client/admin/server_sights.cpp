@@ -189,7 +189,10 @@ ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe) {
   }
   // This snapshot comes first, so that a server that connects during the test does not count.
   ServerChecks checks{.status = servers_sight(queries)};
-  check_writing(queries, write_probe, probes, checks);
+  // The test can leave an object behind, so it spares servers that are not the named group's.
+  if (checks.status.usable || !queries.config().group) {
+    check_writing(queries, write_probe, probes, checks);
+  }
   for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];
     ServerStatus& one = checks.status.servers[index];
