@@ -15,6 +15,7 @@
 #include "client/engine/engine.hpp"
 #include "client/host/owner.hpp"
 #include "client/host/owner_state.hpp"
+#include "client/ops/reported_lease.hpp"
 #include "dexlock/maintenance.hpp"
 #include "dexlock/one_shot.hpp"
 #include "protocol/lease/lease_deadline.hpp"
@@ -37,6 +38,7 @@ struct OwnedLock {
   std::vector<Holder> rivals{};  // get-lock sets this if it finds the lock held.
   bool is_new = false;           // The owner has not called before, although it has a state file.
   bool has_dead_rival = false;   // get-lock sets this if it has warned of a dead holder.
+  std::optional<ReportedLease> reported{};  // get-lock sets this if it succeeds.
 
   void load(Runtime& runtime) {
     auto found = state.load();

@@ -82,6 +82,10 @@ NextStep Acquiring::begin(SessionStep& step, Attempts& attempts, Contender& cont
   may_try_fast_ = may_try_fast_ && contender.setup().fast_ballots && history.last_grant_count();
   PlaceInLine& place = contender.place();
   place.forget_ticket();
+  if (waiter_.probes()) {
+    attempts.read(step, Read{});
+    return Stay{};
+  }
   if (!waiter_.waits()) {
     known_at_start_ = place.sightings();
     std::erase_if(known_at_start_, [&](const TicketSighting& seen) {
@@ -282,6 +286,9 @@ void Acquiring::on_notification(Instant now, Attempts& attempts, const Contender
 
 NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& contender,
                             GrantHistory& history) {
+  if (waiter_.probes()) {
+    return on_probed(step, attempts, contender, history);
+  }
   waiter_.observe(contender, step.now);
   const Record& record = contender.view().record();
   if (waiter_.is_last_try_due()) {
@@ -303,6 +310,28 @@ NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& co
     return report_busy(step, attempts, contender, history, record);
   }
   return propose_grant(step.now, attempts, contender, history);
+}
+
+// The ticket is refreshed only while the lock is busy. Otherwise, a rival that is ready to take the
+// lock would see a live waiter, and hand the lock to this client, which is not.
+NextStep Acquiring::on_probed(SessionStep& step, Attempts& attempts, Contender& contender,
+                              GrantHistory& history) {
+  if (contender.may_acquire({}, step.now) || contender.view().is_undecided()) {
+    step.report(LockRead{});
+    return Finish{};
+  }
+  PlaceInLine& place = contender.place();
+  if (!place.saved() || place.has_ticket()) {
+    return report_busy(step, attempts, contender, history, contender.view().record());
+  }
+  step.output.save = true;
+  const std::optional<Post> ticket = place.come_back(step.now);
+  if (place.has_ticket()) {
+    history.before_posting_ticket(step);
+  }
+  // The process may exit right after Busy, so it waits until a majority has the ticket.
+  attempts.read(step, ticket ? Request(*ticket) : Request(Read{}));
+  return Stay{};
 }
 
 NextStep Acquiring::on_outage(SessionStep& step, Attempts& attempts) {

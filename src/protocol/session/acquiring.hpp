@@ -66,6 +66,8 @@ class Acquiring {
                                                         const Record& record);
   [[nodiscard]] NextStep retry(Instant now, Attempts& attempts);
 
+  [[nodiscard]] NextStep on_probed(SessionStep& step, Attempts& attempts, Contender& contender,
+                                   GrantHistory& history);
   [[nodiscard]] NextStep on_chosen(SessionStep& step, Attempts& attempts, Contender& contender,
                                    GrantHistory& history, const Chosen& chosen);
   [[nodiscard]] NextStep on_declined(SessionStep& step, Attempts& attempts, Contender& contender,

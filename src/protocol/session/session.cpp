@@ -419,12 +419,4 @@ bool Session::may_be_amended() const {
   return amending != nullptr && amending->has_sent();
 }
 
-bool Session::may_be_had(Instant now) const {
-  const auto* acquiring = std::get_if<phases::Acquiring>(&phase_);
-  return contender_.may_acquire(acquiring != nullptr
-                                    ? acquiring->waiter().delay_of_rank(attempts_, contender_)
-                                    : Nanoseconds(),
-                                now);
-}
-
 }  // namespace dexlock

@@ -126,8 +126,6 @@ class Session {
   [[nodiscard]] bool is_leaving_queue() const;
   // Returns true if the amendment in progress has been sent, so that it may be chosen.
   [[nodiscard]] bool may_be_amended() const;
-  // Returns true if the newest known record has no conflicting holder, or only a dead one.
-  [[nodiscard]] bool may_be_had(Instant now) const;
 
   // GrantHistory documents these.
   [[nodiscard]] FencingToken token() const { return history_.token(); }

@@ -59,7 +59,7 @@ struct NoQuorum {
 struct AlarmRaised {
   Ballot ballot;
 };
-// A majority has replied to the read that view() began.
+// A majority has replied to the read that view() began, or a probe has found the lock available.
 struct LockRead {};
 // A majority has accepted `record`, which satisfies the amendment.
 struct Amended {

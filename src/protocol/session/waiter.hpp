@@ -17,6 +17,9 @@ namespace dexlock {
 enum class Patience {
   once,  // The client gives up as soon as it finds a conflict with a live holder.
   wait,  // The client waits until it is granted the lock, or release() is called.
+  // The client proposes nothing. If the lock is busy, it keeps its place in the queue and reports
+  // Busy, as with `once`. If a request might succeed, it reports LockRead.
+  probe,
 };
 
 }  // namespace dexlock
@@ -29,6 +32,7 @@ class Waiter {
 
   // Returns false for a single try.
   [[nodiscard]] bool waits() const { return patience_ == Patience::wait; }
+  [[nodiscard]] bool probes() const { return patience_ == Patience::probe; }
   [[nodiscard]] bool is_queued(const Contender& contender) const {
     return waits() && contender.setup().queues;
   }

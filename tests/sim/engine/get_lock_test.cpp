@@ -510,12 +510,45 @@ TEST_F(GetLockRules, AReleaseDuringACallDoesNotCancelItsDelay) {
       sim.network.cut(from, to, Direction::to_server);
       sim.after(offset, [this, from, to] { sim.network.mend(from, to, Direction::to_server); });
     }
+    const std::uint64_t grants = sim.checkers.lock("job").newest().count;
     static_cast<void>(holder.lease->release(1ms));
     const Script late{add_host(servers)};
     time_to_get(late, options);
     EXPECT_THAT(command_took, IsBetween(3s, 4s));
+    EXPECT_EQ(sim.checkers.lock("job").newest().count, grants + 1) << "no grant is given back";
     ASSERT_TRUE(release(late));
   }
+}
+
+TEST_F(GetLockRules, ATakeoverThatBecomesPossibleDuringACallDoesNotCancelItsDelay) {
+  OneShotOptions options = terms(30s, 0s, 5s);
+  options.delay = 3s;
+  sim.network.added_round_trip = 20ms;
+  for (milliseconds offset = 0ms; offset < 250ms; offset += 10ms) {
+    SCOPED_TRACE(offset.count());
+    ASSERT_TRUE(holds({add_host(servers)}, terms(5s)));
+    const Script standby{add_host(servers)};
+    ASSERT_FALSE(holds(standby, options));
+    advance(4800ms + offset);
+    time_to_get(standby, options);
+    EXPECT_THAT(command_took, IsBetween(3s, 4s));
+    ASSERT_TRUE(release(standby));
+  }
+}
+
+TEST_F(GetLockOnADatabase, ALoopWithADelayQueuesAndTakesOver) {
+  OneShotOptions options = terms(10s);
+  options.delay = 500ms;
+  ASSERT_TRUE(holds(script, options));
+  for (int call = 0; call < 2; ++call, advance(1s)) {
+    ASSERT_FALSE(holds(rival, options));
+  }
+  EXPECT_TRUE(hand_over(script).value().done);
+  EXPECT_TRUE(holds(rival, options));
+  EXPECT_THAT(command_took, IsBetween(500ms, 600ms));
+  EXPECT_THAT(time_to_get(script, options), IsBetween(10500ms, 12s));
+  database.delete_lock("job");
+  EXPECT_THAT(time_to_get(rival, options), IsBetween(10s, 13s));
 }
 
 TEST_F(GetLockRules, ADelayAppliesIfOnlyTheSlowestServerKnowsThatTheHolderIsDead) {
