@@ -9,6 +9,7 @@
 #include "cli/args/parse.hpp"
 #include "cli/args/sharing_options.hpp"
 #include "cli/deferred_signal.hpp"
+#include "cli/exit_now.hpp"
 #include "cli/run/die_of.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
@@ -104,6 +105,25 @@ int carry_out(CLI::App& app, std::span<const std::string> words, Arguments& argu
   return ended(result);
 }
 
+int print_hold(const Arguments& arguments, const GetOutcome& outcome) {
+  if (arguments.print_token) {
+    if (print(std::to_string(static_cast<unsigned long long>(outcome.token)) + '\n') != 0) {
+      complain("cannot write the token to stdout");
+      return static_cast<int>(ExitStatus::damaged);
+    }
+  }
+  if (arguments.print_wanted && !outcome.reason.empty()) {
+    if (const int said = print(shown_text(outcome.reason) + '\n'); said != 0) {
+      return said;
+    }
+  }
+  if (arguments.verbose) {
+    complain("held with token " + std::to_string(outcome.token) + ", " +
+             duration_text(outcome.left) + " left");
+  }
+  return static_cast<int>(ExitStatus::ok);
+}
+
 }  // namespace
 
 int init_lock_command(std::span<const std::string> words) {
@@ -146,37 +166,29 @@ int get_lock_command(std::span<const std::string> words) {
     return *status;
   }
   Remarks remarks;
-  const auto result = get_lock_unless({defer_ending_signals, [] { return deferred_signal() != 0; }},
-                                      arguments.options, remarks);
+  auto result = get_lock_unless({defer_ending_signals, [] { return deferred_signal() != 0; }},
+                                arguments.options, remarks);
   if (deferred_signal() != 0) {
     return die_of(deferred_signal());
   }
-  if (result && !result->held) {
-    remarks.notes.push_back(result->reason);
+  if (result && !result->outcome.held) {
+    remarks.notes.push_back(result->outcome.reason);
   }
   complain_of(remarks, arguments.verbose, result ? "" : result.error().text);
   if (!result) {
     return failed_by(result.error());
   }
-  if (!result->held) {
+  if (!result->outcome.held) {
     return static_cast<int>(ExitStatus::not_held);
   }
-  if (arguments.print_token) {
-    if (print(std::to_string(static_cast<unsigned long long>(result->token)) + '\n') != 0) {
-      complain("cannot write the token to stdout");
-      return static_cast<int>(ExitStatus::damaged);
-    }
+  if (const int status = print_hold(arguments, result->outcome); status != 0) {
+    return status;
   }
-  if (arguments.print_wanted && !result->reason.empty()) {
-    if (const int said = print(shown_text(result->reason) + '\n'); said != 0) {
-      return said;
-    }
+  if (is_still_held(*result, arguments.options)) {
+    exit_now_with_success();
   }
-  if (arguments.verbose) {
-    complain("held with token " + std::to_string(result->token) + ", " +
-             duration_text(result->left) + " left");
-  }
-  return static_cast<int>(ExitStatus::ok);
+  complain(result->outcome.reason);
+  return static_cast<int>(ExitStatus::not_held);
 }
 
 int release_lock_command(std::span<const std::string> words) {

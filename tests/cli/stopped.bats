@@ -76,6 +76,48 @@ resume_stopped() {
   eventually get-lock --owner b x
 }
 
+# A slow machine may use up these short leases before the stop. The expected status is then the same.
+@test "get-lock returns 1 and prints no token if its lease ends during its cleanup" {
+  needs_linux "strace"
+  init-lock --owner a x
+  stop_at close 1 -P "$DEXLOCK_STATE/store/turn" get-lock --print-token --owner a x 1
+  eventually clock_shows $(($(now_ms) + 1100))
+  resume_stopped
+  [ "$(status_of stopped)" -eq 1 ]
+  [ ! -s stopped.out ]
+}
+
+@test "get-lock returns 1 if its lease ends during its output" {
+  needs_linux "strace"
+  stop_at write,writev 1 -P "$PLACE/stopped.out" get-lock --print-token --owner a x 1
+  eventually clock_shows $(($(now_ms) + 1100))
+  resume_stopped
+  [ "$(status_of stopped)" -eq 1 ]
+  [ ! -s stopped.out ] || grep -q 'lost: this call took so long' stopped.err
+}
+
+@test "reserve fails if its reservation expires during its output, even with -E 0" {
+  needs_linux "strace"
+  stop_at write,writev 1 -P "$PLACE/stopped.out" dex-lock reserve x --as ci --for 1 --json -E 0
+  eventually clock_shows $(($(now_ms) + 1100))
+  resume_stopped
+  [ "$(status_of stopped)" -eq 124 ]
+  grep -q 'expired before this command finished' stopped.err
+}
+
+@test "remaining returns 1 if the run ends during its output" {
+  needs_linux "strace"
+  # shellcheck disable=SC2016  # The command's shell expands the variable.
+  beside holder dex-lock run --timeout 600 x -- sh -c 'echo "$DEXLOCK_DEADLINE_FILE"; until [ -e go ]; do sleep 0.05; done'
+  eventually test -s holder.out
+  DEXLOCK_DEADLINE_FILE=$(<holder.out) stop_at write,writev 1 -P "$PLACE/stopped.out" dex-lock remaining
+  runs stopped
+  touch go
+  [ "$(status_of holder)" -eq 0 ]
+  resume_stopped
+  [ "$(status_of stopped)" -eq 1 ]
+}
+
 clock_shows() {
   (($(now_ms) >= $1))
 }

@@ -11,6 +11,7 @@
 #include "cli/args/parse.hpp"
 #include "cli/back_to_work/htsp_file.hpp"
 #include "cli/back_to_work/reported_error.hpp"
+#include "cli/exit_now.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
@@ -145,31 +146,35 @@ int init(Call& call) {
 
 int lock(Call& call) {
   const bool may_have_held = may_hold(call.options);
-  const auto outcome = get_lock_patiently(call.options, call.remarks);
+  auto result = get_lock_patiently(call.options, call.remarks);
   if (call.verbose) {
     std::ranges::for_each(call.remarks.notes, complain);
   }
-  if (outcome && outcome->holder_token != 0) {
-    write_htsp(call, htsp_of(*outcome));
-  } else if (may_have_held && !(outcome && outcome->held)) {  // lost, and no server has told
+  if (result && result->outcome.holder_token != 0) {
+    write_htsp(call, htsp_of(result->outcome));
+  } else if (may_have_held && !(result && result->outcome.held)) {  // No server named a holder.
     const Htsp before = call.htsp.read();
     write_htsp(call, {.term = before.term, .seq = before.seq, .previous = this_host()});
   }
-  if (!outcome) {
-    return refused(call, outcome.error());
+  if (!result) {
+    return refused(call, result.error());
   }
   call.reported.clear();
-  // A failed call leaves the lock held only if its longer times were not stored.
-  if (!outcome->held && may_have_held && holds_now(call.options)) {
-    complain(outcome->reason);
-  } else {
-    note(call, outcome->held ? "held with token " + std::to_string(outcome->token) + ", " +
-                                   duration_text(outcome->left) + " left"
-                             : outcome->reason);
+  const GetOutcome& outcome = result->outcome;
+  if (outcome.held) {
+    note(call, "held with token " + std::to_string(outcome.token) + ", " +
+                   duration_text(outcome.left) + " left");
   }
-  // The clock is read again as the last act: `temp` may be on a disk that hangs.
-  const bool holds = outcome->held && holds_now(call.options);
-  return static_cast<int>(holds ? ExitStatus::ok : ExitStatus::not_held);
+  if (is_still_held(*result, call.options)) {  // `temp` may be on a disk that hangs.
+    exit_now_with_success();
+  }
+  // A failed call leaves the lock held only if its longer times were not stored.
+  if (may_have_held && holds_now(call.options)) {
+    complain(outcome.reason);
+  } else {
+    note(call, outcome.reason);
+  }
+  return static_cast<int>(ExitStatus::not_held);
 }
 
 int release(Call& call) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "cli/args/parse.hpp"
+#include "cli/exit_now.hpp"
 #include "cli/run/deadline_file.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
@@ -61,7 +62,13 @@ examples:
   const int said =
       print(json ? json_answer().add("left_ms", shown.count()).add("enough", enough).text() + '\n'
                  : fmt::format("{}.{:03}\n", shown.count() / 1000, shown.count() % 1000));
-  return said != 0 ? said : static_cast<int>(enough ? ExitStatus::ok : ExitStatus::not_held);
+  if (said == 0 && enough) {  // The output may have blocked, so both values are read again.
+    const auto latest = read_deadline(path);
+    if (latest && *latest - boot_time() > needed) {
+      exit_now_with_success();
+    }
+  }
+  return said != 0 ? said : static_cast<int>(ExitStatus::not_held);
 }
 
 }  // namespace dexlock

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
+#include "client/ops/reported_lease.hpp"
 #include "dexlock/one_shot.hpp"
 
 namespace dexlock {
@@ -16,14 +18,24 @@ struct Interruption {
   std::function<bool()> has_happened;
 };
 
+struct TimedOutcome {
+  GetOutcome outcome;
+  std::optional<ReportedLease> lease{};  // This is set if the lock is held.
+};
+
+// Returns true if the success in `timed` is still valid. In that case, it only reads the clock, so
+// call it after everything that can block. Otherwise, the owner gives up its lease, and the outcome
+// becomes a loss with a reason.
+[[nodiscard]] bool is_still_held(TimedOutcome& timed, const OneShotOptions& options);
+
 // Releases a new grant if the interruption has happened by the end of the call.
-[[nodiscard]] Result<GetOutcome> get_lock_unless(const Interruption& interruption,
-                                                 const OneShotOptions& options, Remarks& remarks);
+[[nodiscard]] Result<TimedOutcome> get_lock_unless(const Interruption& interruption,
+                                                   const OneShotOptions& options, Remarks& remarks);
 
 // Works like get_lock(), but `options.patience` grows while the servers are slow. A call whose
 // longer times are refused still renews the lease.
-[[nodiscard]] Result<GetOutcome> get_lock_patiently(const OneShotOptions& options,
-                                                    Remarks& remarks);
+[[nodiscard]] Result<TimedOutcome> get_lock_patiently(const OneShotOptions& options,
+                                                      Remarks& remarks);
 
 // Records the calling program as an owner of the lock `name`, although get-lock has refused its
 // arguments. A release-lock in that program's process would otherwise act for the program's caller.

@@ -76,8 +76,9 @@ bool may_have_work(const OwnerState& state) {
   return saved.token.value != 0 || (saved.record && saved.maybe_listed && !saved.place);
 }
 
-Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotOptions& options,
-                                Remarks& remarks, bool is_monitor) {
+Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
+                                           const OneShotOptions& options, Remarks& remarks,
+                                           bool is_monitor) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
   const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
   if (is_watched) {
@@ -90,19 +91,20 @@ Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotO
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
     return start_get_lock(engine, call.lock, options, remarks, std::move(done), is_monitor);
   });
-  if (is_watched && outcome && outcome->held && interruption.has_happened()) {
+  TRY(outcome);
+  if (is_watched && outcome->held && interruption.has_happened()) {
     TRY(own.run<void>([&](Engine& engine, auto done) {
       return start_release_lock(engine, call.lock, remarks, std::move(done));
     }));
-    return GetOutcome{.reason = "the call was interrupted"};
+    return TimedOutcome{.outcome = {.reason = "the call was interrupted"}};
   }
-  if (outcome && outcome->held && call.lock.owner.ends_with_call) {
+  if (outcome->held && call.lock.owner.ends_with_call) {
     remarks.warnings.push_back(
         "held by " + call.lock.owner.shown +
         ", which exits after this call, so the lock cannot be renewed or released. " +
         kNameTheOwner);
   }
-  if (outcome && outcome->held && call.lock.owner.may_be_shared) {
+  if (outcome->held && call.lock.owner.may_be_shared) {
     remarks.warnings.push_back(
         "warning: cannot see whether the caller is a subshell or a script without a #! line, so "
         "all such scripts of " +
@@ -110,10 +112,51 @@ Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotO
         " share this lock | add a #! line to the script, or pass --owner with a name that only "
         "this job uses");
   }
-  return outcome;
+  return TimedOutcome{std::move(*outcome), call.lock.reported};
+}
+
+// The clock is read after the connections, the engine and the owner's turn have been given up.
+Result<TimedOutcome> run_get_lock(const Interruption& interruption, const OneShotOptions& options,
+                                  Remarks& remarks, bool is_monitor) {
+  auto timed = get_lock_and_clean_up(interruption, options, remarks, is_monitor);
+  if (timed && timed->outcome.held && !is_still_held(*timed, options)) {
+    remarks.warnings.push_back(timed->outcome.reason);
+  }
+  return timed;
+}
+
+// The next call must not continue a lease that was reported as lost. If another call of this owner
+// has renewed the lease in the meantime, its caller relies on it, so it stays.
+void give_up_reported_lease(const OneShotOptions& options, const LeaseDeadline& lease) {
+  const auto call = prepare_owner_call(options, {});
+  const auto saved = call ? call->lock.state.load() : std::nullopt;
+  if (saved && saved->start.boot == lease.start().boot) {
+    static_cast<void>(call->lock.state.save(given_up(*saved)));
+  }
 }
 
 }  // namespace
+
+bool is_still_held(TimedOutcome& timed, const OneShotOptions& options) {
+  if (!timed.lease) {
+    return false;
+  }
+  GetOutcome& outcome = timed.outcome;
+  if (const auto left = timed.lease->deadline.remaining(now()); left > timed.lease->margin) {
+    outcome.left = std::chrono::floor<std::chrono::milliseconds>(left);
+    return true;
+  }
+  give_up_reported_lease(options, timed.lease->deadline);
+  timed.lease.reset();
+  outcome.held = false;
+  outcome.token = 0;
+  outcome.left = {};
+  outcome.reason =
+      "lost: this call took so long to finish that too little of the lease is left | stop the "
+      "work, and check for a paused machine, a slow disk or blocked output, or use a longer "
+      "TIMEOUT";
+  return false;
+}
 
 Result<std::vector<std::string>> check_configuration() {
   TRY_ASSIGN(auto context, ClientContext::load());
@@ -121,15 +164,16 @@ Result<std::vector<std::string>> check_configuration() {
 }
 
 Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
-  return get_lock_unless({}, options, remarks);
+  TRY_ASSIGN(auto timed, get_lock_unless({}, options, remarks));
+  return std::move(timed.outcome);
 }
 
-Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneShotOptions& options,
-                                   Remarks& remarks) {
+Result<TimedOutcome> get_lock_unless(const Interruption& interruption,
+                                     const OneShotOptions& options, Remarks& remarks) {
   return run_get_lock(interruption, options, remarks, false);
 }
 
-Result<GetOutcome> get_lock_patiently(const OneShotOptions& options, Remarks& remarks) {
+Result<TimedOutcome> get_lock_patiently(const OneShotOptions& options, Remarks& remarks) {
   return run_get_lock({}, options, remarks, true);
 }
 
