@@ -55,7 +55,7 @@ print(attempt())'
     ln -s "$COMPAT"/dex-* "$host/dex-lock/"
     cp "$BATS_TEST_DIRNAME/../lib/back-to-work-monitor" "$host/back-to-work/monitor"
     cp -R conf/. "$host/dex-lock/conf/"
-    on_host "$host" beside "$host" "$host/back-to-work/monitor" "$host" web 30 1 1 0
+    on_host "$host" beside "$host" "$host/back-to-work/monitor" "$host" web 30 1 1 0.1
     eventually grep -qs '^a held' journal
   done
   lacks queue || eventually has_waiters web 1

@@ -7,10 +7,10 @@
 #include <algorithm>
 
 #include "cli/args/parse.hpp"
-#include "cli/exit_now.hpp"
 #include "cli/run/deadline_file.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/exit_now.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"

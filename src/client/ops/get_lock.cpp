@@ -1,5 +1,5 @@
-// The steps of one get-lock call, and its outcome. The call renews the owner's lease or tries once to
-// acquire the lock, and then removes any grant that it cannot use.
+// The steps of one get-lock call, and its outcome. The call renews the owner's lease or tries once
+// to acquire the lock, and then removes any grant that it cannot use.
 #include <algorithm>
 #include <memory>
 #include <utility>

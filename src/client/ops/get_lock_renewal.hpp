@@ -1,5 +1,5 @@
-// The renewal of a get-lock call whose owner holds the lock. It also raises the times of the hold if
-// the caller asks for longer ones.
+// The renewal of a get-lock call whose owner holds the lock. It also raises the times of the hold
+// if the caller asks for longer ones.
 //
 // Threads: the event loop's. The call must outlive this object.
 #pragma once
