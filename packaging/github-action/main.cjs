@@ -75,7 +75,6 @@ function startRenewer(directory, key) {
  * @param {Claim} claim
  * @param {string} mode
  * @param {import("./program.cjs").Reservation} [existing]
- * @returns {Promise<string>} The directory of the claim.
  */
 async function reserve(claim, mode, existing) {
   const {lock, key, of = "", renews} = claim;
@@ -117,7 +116,6 @@ async function reserve(claim, mode, existing) {
     installWrapper(directory);
   }
   log(`${lock} is reserved as ${key}`);
-  return directory;
 }
 
 /** @param {string} lock */
@@ -171,12 +169,6 @@ runStep(async () => {
   // If an earlier step of this job has made the reservation, its post step runs last and releases it.
   const releases = mode === "job" && !existing;
   const claim = {lock, key, releases, env: process.env, group: view.group, of: input("of"), renews: !input("for")};
-  const directory =
-    await reserve({...claim, unread: !isReliable(view), trustsClocks: trustsClocks()}, mode, existing);
+  await reserve({...claim, unread: !isReliable(view), trustsClocks: trustsClocks()}, mode, existing);
   exportKey(key);
-  // The clock is read last, because anything above may have stalled.
-  const {until} = load(directory);
-  if (until && Date.now() >= until) {
-    throw new Error(`the reservation of ${lock} expired before this step finished; re-run the job, or increase "for"`);
-  }
 });

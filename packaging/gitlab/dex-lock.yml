@@ -264,10 +264,6 @@
           trap dex_lock_check EXIT
           dex_lock_wrap
         fi
-        # The clock is read last, because anything above may have stalled.
-        dex_lock_until=$(dex_lock_field until_ms "$dex_lock_made")
-        [ -z "$dex_lock_until" ] || [ "$(date +%s)" -lt "${dex_lock_until%???}" ] ||
-          dex_lock_fail "the reservation expired before the script could start; retry the job, or increase LOCK_FOR"
       fi
   after_script:
     - *dex-lock-common

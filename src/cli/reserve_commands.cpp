@@ -20,7 +20,6 @@
 #include "cli/run/wait_display.hpp"
 #include "cli/run/withdrawal.hpp"
 #include "cli/text/complain.hpp"
-#include "cli/text/exit_now.hpp"
 #include "cli/text/reservation_json.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
@@ -190,31 +189,6 @@ ReserveResult wait_for_reservation(const ReserveArguments& arguments) {
   return {std::move(reservation), signal};
 }
 
-// Does not return if the command succeeds.
-int report_reservation(const ReserveArguments& arguments, const LockReservation& reservation) {
-  if (is_silently_local()) {
-    complain(
-        "warning: no lock servers are configured, so this reservation is local to this user on "
-        "this machine | to keep other hosts out, configure lock servers; if a local reservation "
-        "is what you want, set DEXLOCK_LOCAL=1");
-  }
-  if (!arguments.quiet && !arguments.json) {
-    complain(reservation.name + " is " + unbroken(reservation_text(reservation)));
-  }
-  const int status = arguments.json ? print(reserved_lock_json(reservation) + '\n')
-                                    : print(arguments.any ? reservation.name + '\n' : "");
-  if (status != 0) {
-    return status;
-  }
-  if (!reservation.until || std::chrono::system_clock::now() < *reservation.until) {
-    exit_now_with_success();
-  }
-  complain("the reservation of " + reservation.name +
-           " expired before this command finished | check for a paused machine, slow servers or "
-           "blocked output, or use a longer --for");
-  return static_cast<int>(ExitStatus::not_acquired);
-}
-
 void warn_of_waiting_reserves(const KeyOnLock& lock, const std::string& key) {
   for (const std::string& who : lock.waiting) {
     complain("warning: a client is still waiting to reserve " + lock.name + " as " + key + ": " +
@@ -302,7 +276,17 @@ int reserve_command(std::span<const std::string> words) {
   const auto [reservation, signal] = wait_for_reservation(arguments);
   static_cast<void>(Lease::wait_for_background(kCloseLimit));
   if (reservation) {
-    return report_reservation(arguments, *reservation);
+    if (is_silently_local()) {
+      complain(
+          "warning: no lock servers are configured, so this reservation is local to this user on "
+          "this machine | to keep other hosts out, configure lock servers; if a local reservation "
+          "is what you want, set DEXLOCK_LOCAL=1");
+    }
+    if (!arguments.quiet && !arguments.json) {
+      complain(reservation->name + " is " + unbroken(reservation_text(*reservation)));
+    }
+    return arguments.json ? print(reserved_lock_json(*reservation) + '\n')
+                          : print(arguments.any ? reservation->name + '\n' : "");
   }
   if (signal) {
     if (may_have_reserved(reservation.error())) {

@@ -219,18 +219,10 @@ teardown() {
 
 @test "with a released program, a start whose reply was lost tries once more" {
   write_script dex-lock <<<'[ "$1" != --version ] || exec echo "dex-lock 0.5.0"
-    [ "$1" = reserve ] || exec "$DEXLOCK_BIN/dex-lock" "$@"
-    [ -e repeated ] || { touch repeated; "$DEXLOCK_BIN/dex-lock" "$@" >/dev/null; sleep 0.1; }
-    # That version also succeeds if the short reservation expires before it exits.
-    "$DEXLOCK_BIN/dex-lock" "$@" || [ $? -eq 124 ]'
+    [ "$1" != reserve ] || { rm bin/dex-lock; "$DEXLOCK_BIN/dex-lock" "$@" >/dev/null; sleep 0.1; }
+    exec "$DEXLOCK_BIN/dex-lock" "$@"'
   DEX_LOCK_ACTION_TEST_SPEED=15 job deploy.main 1
   is_reserved
-}
-
-@test "the script does not start if the reservation has expired since the program reported it" {
-  write_script dex-lock <<<'[ "$1" = reserve ] || exec "$DEXLOCK_BIN/dex-lock" "$@"; "$DEXLOCK_BIN/dex-lock" "$@"; sleep 1.1'
-  LOCK_FOR=1s run -1 job single.main 1
-  [[ $output == *'the reservation expired before the script could start'* ]]
 }
 
 @test "the wrapper is absent with LOCK_FOR, and otherwise keeps unusual variables" {

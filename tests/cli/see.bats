@@ -124,7 +124,7 @@ held() {
 @test "each reservation of a semaphore is shown until it expires" {
   dex-lock reserve reboot --of 3 --as web1
   dex-lock reserve reboot --of 3 --as web2
-  dex-lock reserve reboot --of 3 --as web3 --for 1s || [ $? -eq 124 ] # It may already have expired.
+  dex-lock reserve reboot --of 3 --as web3 --for 1s
   has_two_rows() { [ "$(fields dex-lock list | wc -l)" -eq 2 ]; }
   eventually has_two_rows
   run -0 dex-lock show reboot

@@ -96,15 +96,6 @@ resume_stopped() {
   [ ! -s stopped.out ] || grep -q 'lost: this call took so long' stopped.err
 }
 
-@test "reserve fails if its reservation expires during its output, even with -E 0" {
-  needs_linux "strace"
-  stop_at write,writev 1 -P "$PLACE/stopped.out" dex-lock reserve x --as ci --for 1 --json -E 0
-  eventually clock_shows $(($(now_ms) + 1100))
-  resume_stopped
-  [ "$(status_of stopped)" -eq 124 ]
-  grep -q 'expired before this command finished' stopped.err
-}
-
 @test "remaining returns 1 if the run ends during its output" {
   needs_linux "strace"
   # shellcheck disable=SC2016  # The command's shell expands the variable.

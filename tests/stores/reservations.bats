@@ -31,7 +31,7 @@ load ../lib/kept_state.bash
 
 @test "a renewed reservation ends after its renewals stop" {
   began=$(now_ms)
-  dex-lock reserve staging --as pipeline --for 4s --renewed || [ $? -eq 124 ] # It may already have expired.
+  dex-lock reserve staging --as pipeline --for 4s --renewed
   next_token staging
   [ $(($(now_ms) - began)) -ge 4000 ]
 }
@@ -67,7 +67,7 @@ load ../lib/kept_state.bash
   run -0 on_new_host dex-lock unreserve ended --as pipeline
   [[ $output == *"ended is reserved as other "* ]]
   on_new_host dex-lock unreserve --all --as other
-  dex-lock reserve expired --as pipeline --for 1s || [ $? -eq 124 ] # It may already have expired.
+  dex-lock reserve expired --as pipeline --for 1s
   dex-lock run --wait 180 expired -- true
   run -0 dex-lock prune 'ex*' --idle 0 --yes
   [[ $output == *"expired (last success: 2"*"removed 1 lock" ]]

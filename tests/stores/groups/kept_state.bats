@@ -106,7 +106,7 @@ reconfigure_to() { # NAME...
   listed new d1
   dex-lock run staging -- true
   dex-lock run expired -- true
-  with_new dex-lock reserve expired --as other --for 1s || [ $? -eq 124 ] # It may already have expired.
+  with_new dex-lock reserve expired --as other --for 1s
   with_new dex-lock reserve staging --as other --note 'load test'
   run -1 dex-lock migrate --to new staging
   [[ $output == *"on the new lock servers it is reserved"*"load test"*"unreserve --force"* ]]
