@@ -108,6 +108,23 @@ reports_the_pause() {
   reports_the_pause
 }
 
+# slow_date HUNDREDTHS makes each call of date take that long. The first call after the cleanup ends with a pause.
+slow_date() {
+  printf '#!/bin/sh\n/bin/rm "$@"\n[ "$1" != -rf ] || touch cleaned\n' >tools/rm
+  pause_after date '[ -e cleaned ]'
+  cat >>tools/date <<END
+[ ! -e paused ] || exit 0
+ticks=\$((\$(sed 's/ .*//; s/[.]//' uptime) + $1))
+printf '%d.%02d 0.00\n' \$((ticks / 100)) \$((ticks % 100)) >uptime
+END
+}
+
+@test "a pause is not a success if the last check has to run date" {
+  use_gateway
+  slow_date 100
+  reports_the_pause
+}
+
 @test "a paused call does not overwrite the state of the owner's next call" {
   pause_after rm '[ "$1" = -rf ]'
   echo "[ ! -e paused ] || ! mkdir again || for _ in lost acquired; do sh $CLIENT/get-lock x 3600 0 60; done" >>tools/rm
