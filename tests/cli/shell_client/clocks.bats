@@ -125,6 +125,13 @@ END
   reports_the_pause
 }
 
+@test "a new second that begins while date runs is not taken for a pause" {
+  use_gateway
+  slow_date 99
+  get a
+  [ ! -e paused ]
+}
+
 @test "a paused call does not overwrite the state of the owner's next call" {
   pause_after rm '[ "$1" = -rf ]'
   echo "[ ! -e paused ] || ! mkdir again || for _ in lost acquired; do sh $CLIENT/get-lock x 3600 0 60; done" >>tools/rm
