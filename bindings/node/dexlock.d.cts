@@ -2,7 +2,7 @@
 
 /**
  * Selects a client's locks. Pass `servers`, `configDir` or both, or else `local: true`. An empty or undefined list or
- * directory is an error. The variables DEXLOCK_SERVERS, DEXLOCK_CONF and DEXLOCK_LOCAL have no effect on a client.
+ * directory is an error. A client ignores DEXLOCK_SERVERS, DEXLOCK_GROUP, DEXLOCK_CONF and DEXLOCK_LOCAL.
  */
 export interface ClientOptions {
   /** The lock servers or the URL of a store, written as in DEXLOCK_SERVERS. An array is joined with spaces. */
