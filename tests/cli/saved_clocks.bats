@@ -52,18 +52,18 @@ hold_elsewhere() {
 
 @test "a hold that was saved without offsets continues, unless it is from a clock that was ahead" {
   local token
-  token=$(ahead 100000 get-lock --print-token --owner me job 3600)
+  token=$(ahead 100000 get-lock --print-token --owner me job 3600 0 60)
   sed -i '1s/ offsets .*//' "$DEXLOCK_STATE"/state/owners/job/*
-  [ "$(ahead 100000 get-lock --print-token --owner me job 3600)" = "$token" ]
+  [ "$(ahead 100000 get-lock --print-token --owner me job 3600 0 60)" = "$token" ]
   sed -i '1s/ offsets .*//' "$DEXLOCK_STATE"/state/owners/job/*
-  run -1 ahead 100 get-lock --owner me job 3600
+  run -1 ahead 100 get-lock --owner me job 3600 0 60
 }
 
 @test "a call in another time namespace does not mistake a running script for one that has exited" {
   write_script holder <<'END'
-get-lock job 3600 || exit
-unshare --time --fork --boottime 100 get-lock --owner rival job 3600 && exit 9
-get-lock job 3600 || exit
+get-lock job 3600 0 60 || exit
+unshare --time --fork --boottime 100 get-lock --owner rival job 3600 0 60 && exit 9
+get-lock job 3600 0 60 || exit
 END
   holder
 }
