@@ -94,6 +94,8 @@ constexpr std::array kPlantedErrors{
                  "a server that has promised a higher ballot votes on a fast one"},
     PlantedError{Plant::handover_any_boot, "handover-any-boot",
                  "observers trust a boot ID that the handover does not name"},
+    PlantedError{Plant::lost_claim_unfenced, "lost-claim-unfenced",
+                 "a handover counts as unused although the servers may have lost its heartbeats"},
     PlantedError{Plant::claim_never_claimed, "claim-never-claimed",
                  "observers wait by the short lease of an heir that has claimed its lock"},
     PlantedError{Plant::inherited_from_learning, "inherited-from-learning",

@@ -69,6 +69,7 @@ enum class Plant : std::uint32_t {
   fast_in_spite_of_promise,
   // what is done wrong in the queue
   handover_any_boot,
+  lost_claim_unfenced,
   claim_never_claimed,
   inherited_from_learning,
   ticket_taken_for_grant,

@@ -10,6 +10,7 @@ namespace dexlock::sim {
 RegisterCheckers::RegisterCheckers(Checkers& all, LockCheckers& lock, std::size_t members)
     : registers(members, all.findings),
       evictions(all.scenario.clocks != ClockFaults::unbounded, all.findings),
+      offers(all.findings),
       linearizable(all.findings),
       queue(members,
             {.asked = has_judged_queue(all.scenario),
@@ -18,7 +19,7 @@ RegisterCheckers::RegisterCheckers(Checkers& all, LockCheckers& lock, std::size_
             all.findings),
       all_(all),
       lock_(lock),
-      proposals_(all.scenario.members != 0, registers, linearizable) {}
+      proposals_(all.scenario.members != 0, registers, linearizable, offers) {}
 
 void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
   const Nanoseconds now = all_.now();
@@ -36,6 +37,7 @@ void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
     if (prepare->intent == Intent::evict) {
       all_.counts.add(Seen::evictions_sent);
       evictions.on_evict_sent(*prepare, now);
+      offers.on_evict_sent(*prepare);
     }
   }
 }
@@ -51,7 +53,12 @@ bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const R
   queue.on_vote(value, now);
   evictions.on_vote(value);
   lock_.on_vote(value);
-  if (!registers.on_vote(member, ballot, value, now)) {
+  const bool is_chosen = registers.on_vote(member, ballot, value, now);
+  // With faulty clocks, a successor can still claim the lock after an eviction has failed.
+  if (is_chosen || all_.scenario.clocks != ClockFaults::unbounded) {
+    offers.on_stored(ballot, value, now);
+  }
+  if (!is_chosen) {
     return false;
   }
   evictions.on_chosen(ballot, value, now);
@@ -129,9 +136,10 @@ void LockCheckers::check_hold(std::size_t user) {
 }
 
 std::optional<ClientId> LockCheckers::on_granted(const std::string& who, FencingToken token) {
-  for (const RegisterCheckers* group : groups) {
+  for (RegisterCheckers* group : groups) {
     if (const Holder* holder = group->registers.grant_of(token);
         holder != nullptr && holder->who == who) {
+      group->offers.on_work(*holder, all_.now());
       return holder->client;
     }
   }
@@ -142,15 +150,16 @@ std::optional<ClientId> LockCheckers::on_granted(const std::string& who, Fencing
 }
 
 void LockCheckers::on_granted(const ClientId& client, FencingToken token) {
-  const bool is_chosen = std::ranges::any_of(groups, [&](const RegisterCheckers* group) {
-    const Holder* holder = group->registers.grant_of(token);
-    return holder != nullptr && holder->client == client;
-  });
-  if (!is_chosen) {
-    all_.findings.add(all_.now(), "grants",
-                      client.text + " was told that it holds token " + std::to_string(token.value) +
-                          ", which no majority has given it");
+  for (RegisterCheckers* group : groups) {
+    if (const Holder* holder = group->registers.grant_of(token);
+        holder != nullptr && holder->client == client) {
+      group->offers.on_work(*holder, all_.now());
+      return;
+    }
   }
+  all_.findings.add(all_.now(), "grants",
+                    client.text + " was told that it holds token " + std::to_string(token.value) +
+                        ", which no majority has given it");
 }
 
 void LockCheckers::on_releasing(const ClientId& client) {

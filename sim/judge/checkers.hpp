@@ -24,6 +24,7 @@
 #include "sim/judge/hold_judge.hpp"
 #include "sim/judge/idle_judge.hpp"
 #include "sim/judge/job_judge.hpp"
+#include "sim/judge/offer_judge.hpp"
 #include "sim/judge/outcome_judge.hpp"
 #include "sim/judge/proposal_watch.hpp"
 #include "sim/judge/queue_judge.hpp"
@@ -52,6 +53,7 @@ class RegisterCheckers {
 
   RegisterJudge registers;
   EvictionJudge evictions;
+  OfferJudge offers;
   LinearizableJudge linearizable;
   QueueJudge queue;
 

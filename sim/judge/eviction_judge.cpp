@@ -41,9 +41,9 @@ void EvictionJudge::on_beat_recreated(FencingToken token, std::uint32_t beat, Na
 void EvictionJudge::on_vote(const Record& value) {
   for (const Holder& holder : value.holders) {
     const Terms& terms = holder.terms;
-    const ObservationTimes own{
-        terms.lease + terms.stop,
-        (holder.ticket ? std::min(terms.claim, terms.lease) : terms.lease) + terms.stop};
+    const ObservationTimes own{terms.lease + terms.stop, holder.ticket
+                                                             ? std::min(terms.claim, terms.lease)
+                                                             : terms.lease + terms.stop};
     ObservationTimes& least = required_.try_emplace(holder.token, own).first->second;
     least = {std::min(least.claimed, own.claimed), std::min(least.unclaimed, own.unclaimed)};
   }

@@ -74,7 +74,9 @@ bool ProposalWatch::on_accept(const Peer& peer, const Accept& accept) {
       linearizable_.on_given_up(*operation);
     }
   }
-  round.operation = linearizable_.on_proposed(base_of(peer, round, accept), accept.value);
+  const Record base = base_of(peer, round, accept);
+  offers_.on_proposed(accept.ballot, base);
+  round.operation = linearizable_.on_proposed(base, accept.value);
   round.promises = {};
   return true;
 }

@@ -12,6 +12,7 @@
 
 #include "protocol/paxos/message.hpp"
 #include "sim/judge/linearizable_judge.hpp"
+#include "sim/judge/offer_judge.hpp"
 #include "sim/judge/register_judge.hpp"
 
 namespace dexlock::sim {
@@ -36,8 +37,9 @@ struct SentRequest {
 class ProposalWatch {
  public:
   // With `forgets`, a proposal that its process has given up may take effect more than once.
-  ProposalWatch(bool forgets, RegisterJudge& registers, LinearizableJudge& linearizable)
-      : forgets_(forgets), registers_(registers), linearizable_(linearizable) {}
+  ProposalWatch(bool forgets, RegisterJudge& registers, LinearizableJudge& linearizable,
+                OfferJudge& offers)
+      : forgets_(forgets), registers_(registers), linearizable_(linearizable), offers_(offers) {}
 
   // Returns true if this is the first message of a prepare or an accept.
   bool on_sent(const Peer& peer, const Request& request, Nanoseconds now);
@@ -64,6 +66,7 @@ class ProposalWatch {
   bool forgets_;
   RegisterJudge& registers_;
   LinearizableJudge& linearizable_;
+  OfferJudge& offers_;
   std::map<Ballot, Round> rounds_;
   std::map<std::uint64_t, Ballot> latest_of_process_;
   std::map<std::pair<Ballot, OpId>, std::uint32_t> fast_votes_;

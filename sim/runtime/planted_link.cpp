@@ -56,10 +56,13 @@ class PlantedLink final : public ForwardingLink {
       spoil(*accept);
       spoil_extensions(*accept);
       keep_operation_id(name, *accept);
+      omit_crash(name, *accept);
       use_heirs_ballot(where, name, *accept);
       use_saved_promise(where, name, *accept);
     } else if (const auto* prepare = std::get_if<Prepare>(&request)) {
       prepared_ = prepare->ballot;
+      silent_victim_ =
+          prepare->intent == Intent::evict && prepare->beat == 0 ? prepare->victim : FencingToken{};
     }
     restore_job_marks(request);
     const std::uint64_t id = ++last_id_;
@@ -167,6 +170,17 @@ class PlantedLink final : public ForwardingLink {
         holder.op = before->op;
         loses_heartbeat_ = true;
       }
+    }
+  }
+
+  // The eviction has waited for the full time, so only the missing fence reveals this bug.
+  void omit_crash(const std::string& name, Accept& accept) const {
+    if (!sim_.planted(Plant::lost_claim_unfenced) || accept.ballot != prepared_) {
+      return;
+    }
+    const Record& chosen = sim_.checkers.lock(name).newest();
+    if (const Holder* victim = chosen.find(silent_victim_); victim != nullptr && victim->ticket) {
+      accept.value.edit().last = chosen.last;
     }
   }
 
@@ -362,6 +376,7 @@ class PlantedLink final : public ForwardingLink {
   FencingToken beating_;
   Ballot beating_at_;
   Ballot prepared_;
+  FencingToken silent_victim_;  // The latest prepare evicts this token, and names no heartbeat.
   bool has_grown_ = false;
   bool loses_heartbeat_ = false;
   Alive alive_;

@@ -346,6 +346,16 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::remount_unnoticed:
       need_forgotten_claims(scenario);
       break;
+    case Plant::lost_claim_unfenced:
+      need_forgotten_claims(scenario);
+      scenario.lease = seconds(3);  // A whole observation has to fit between two reboots.
+      scenario.clients = 3;
+      scenario.hold_max = seconds(4);
+      scenario.reboot_every = seconds(3);
+      scenario.machine_crash_every = seconds(1);
+      scenario.events_max *= 2;
+      scenario.only_judge = "offers";
+      break;
     case Plant::claim_never_claimed:
       // Slow messages would raise the claim time to the whole lease, and hide the bug.
       without_faults(scenario);
