@@ -23,8 +23,8 @@ class LockDriver;
 // This is the warning for a waiter whose withdrawal is given up.
 inline constexpr const char* kStillQueuedWarning =
     "warning: the lock servers did not confirm that the request was withdrawn, so it may still be "
-    "in the queue | if the lock is handed to it, this host counts as a crashed holder, and the "
-    "next job may fence it; check the servers with dex-lock status";
+    "in the queue | if the lock is handed to it, the next job has to wait until that offer "
+    "expires; check the servers with dex-lock status";
 
 class PendingReleases {
  public:

@@ -41,6 +41,10 @@ std::optional<EvictionBasis> Observer::ready(ObservationTimes times, Instant now
   if (unchanged < majority(seen_.size())) {
     return std::nullopt;
   }
+  basis.is_unclaimed =
+      basis.beat == 0 && std::ranges::all_of(seen_, [&](const auto& seen) {
+        return !seen || seen->whole || std::ranges::count(basis.boots, seen->boot) == 0;
+      });
   return basis;
 }
 

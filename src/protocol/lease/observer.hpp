@@ -54,6 +54,8 @@ struct EvictionBasis {
   GrantId victim;
   std::uint32_t beat = 0;
   std::vector<BootId> boots;
+  // A server that promises this eviction has never acknowledged a heartbeat of the victim.
+  bool is_unclaimed = false;
 };
 
 class Observer {

@@ -37,6 +37,23 @@ bool remove_holders(Record& record, EndKind how, bool keep_unfenced, Predicate g
   return removed;
 }
 
+// Removes the handovers that `unused` selects, and records no departure for them.
+template <class Predicate>
+bool remove_offers(Record& record, Predicate unused) {
+  const auto is_offer = [&](const Holder& holder) { return holder.ticket && unused(holder); };
+  const bool removed = std::erase_if(record.holders, is_offer) > 0;
+  if (record.holders.empty()) {
+    record.capacity = 1;
+  }
+  return removed;
+}
+
+void remove_own_entries(Record& record, const AcquireSpec& spec) {
+  const auto is_own = [&](const Holder& holder) { return holder.client == spec.claim.client; };
+  remove_offers(record, is_own);
+  remove_holders(record, EndKind::released, spec.keep_unfenced, is_own);
+}
+
 bool has_reservation(const Record& record, const AcquireSpec& spec) {
   return find_reservation(record, spec.reservation_key, spec.now) != nullptr;
 }
@@ -134,7 +151,11 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
     return Change::decline(Declined::too_new);
   }
   Record next = base;
-  if (!remove_holders(next, how, spec.keep_unfenced, gone)) {
+  const bool had_offer = remove_offers(next, [&](const Holder& holder) {
+    return how == EndKind::released && gone(holder) && spec.used_token &&
+           holder.token != *spec.used_token;
+  });
+  if (!remove_holders(next, how, spec.keep_unfenced, gone) && !had_offer) {
     return Change::write(as_written(base, spec.op));
   }
   for (const Holder& holder : base.holders) {
@@ -152,6 +173,14 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
     note_done(next, {done});
   }
   return passed_on(std::move(next), spec);
+}
+
+Change grant_after_eviction(Record next, const Holder& victim, const AcquireSpec& spec,
+                            std::vector<Ticket> waiting) {
+  std::erase_if(waiting,
+                [&](const Ticket& ticket) { return ticket.claim.client == victim.client; });
+  Change granted = acquire_in_turn(next, spec, waiting);
+  return granted.next ? granted : Change::write(std::move(next));
 }
 
 }  // namespace
@@ -197,8 +226,7 @@ Change acquire(const Record& base, const AcquireSpec& spec) {
     return Change::write(base);
   }
   Record next = base;
-  remove_holders(next, EndKind::released, spec.keep_unfenced,
-                 [&](const Holder& holder) { return holder.client == spec.claim.client; });
+  remove_own_entries(next, spec);
   drop_expired_reservations(next, spec.now, spec.claim);
   if (const auto why = refusal(next, spec)) {
     return Change::decline(*why);
@@ -313,8 +341,7 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
   // which asks nobody who waits.
   Record next = base;
   next.op = spec.op;  // first of all: an absent record has no text to which a holder could be added
-  remove_holders(next, EndKind::released, spec.keep_unfenced,
-                 [&](const Holder& holder) { return holder.client == spec.claim.client; });
+  remove_own_entries(next, spec);
   drop_expired_reservations(next, spec.now, spec.claim);
   Change change;
   change.heir = grant_to(next, heirs(next, seniors), spec.epoch, spec.holders_max);
@@ -348,21 +375,28 @@ Change evict(const Record& base, const GrantId& victim, const AcquireSpec& spec,
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
-  Record next = base;
-  const bool removed = remove_holders(
-      next, EndKind::expired, spec.keep_unfenced,
-      [&](const Holder& holder) { return holder.token == victim.token && holder.op == victim.op; });
-  if (removed) {
-    next.op = spec.op;
-    log_lost_hold(next, *base.find(victim), EndKind::expired, spec.now);
+  const Holder* evicted = base.find(victim);
+  if (evicted == nullptr) {
+    return acquire_in_turn(base, spec, waiting);
   }
-  std::vector<Ticket> others = waiting;
-  std::erase_if(others, [&](const Ticket& ticket) {
-    const Holder* evicted = base.find(victim);
-    return evicted != nullptr && ticket.claim.client == evicted->client;
-  });
-  Change granted = acquire_in_turn(next, spec, others);
-  return granted.next || !removed ? granted : Change::write(std::move(next));
+  Record next = base;
+  remove_holders(next, EndKind::expired, spec.keep_unfenced,
+                 [&](const Holder& holder) { return holder.token == victim.token; });
+  next.op = spec.op;
+  log_lost_hold(next, *evicted, EndKind::expired, spec.now);
+  return grant_after_eviction(std::move(next), *evicted, spec, waiting);
+}
+
+Change evict_offer(const Record& base, const GrantId& victim, const AcquireSpec& spec,
+                   const std::vector<Ticket>& waiting) {
+  const Holder* offer = base.find(victim);
+  if (base.version > kRecordVersion || offer == nullptr || !offer->ticket) {
+    return evict(base, victim, spec, waiting);
+  }
+  Record next = base;
+  remove_offers(next, [&](const Holder& holder) { return holder.token == victim.token; });
+  next.op = spec.op;
+  return grant_after_eviction(std::move(next), *offer, spec, waiting);
 }
 
 Change confirm(const Record& base, const ClientId& client, FencingToken token) {

@@ -63,7 +63,8 @@ struct AcquireSpec {
 [[nodiscard]] bool is_unfenced(const std::optional<Departed>& departed);
 
 // Grants to `spec.claim.client`. An entry of this client with another op is one it has given up or
-// never learned of: it is replaced by the new grant, in the same change.
+// never learned of: it is replaced by the new grant, in the same change. A client never
+// replaces a handover that it has used, so a handover does not become the previous holder.
 [[nodiscard]] Change acquire(const Record& base, const AcquireSpec& spec);
 
 struct ReleaseSpec {
@@ -79,6 +80,9 @@ struct ReleaseSpec {
   FencingToken outcome_token;         // The outcome belongs to this hold.
   WallTime now{};                     // Reservations that have expired by then are dropped.
   std::string command{};              // See is_other_command().
+  // If this is set, the client has worked under no handover with another token. The release of an
+  // unused handover leaves the previous holder on record.
+  std::optional<FencingToken> used_token{};
 };
 
 // The operation that a grant by this very ticket is known by. It names the refresh that the lease
@@ -134,6 +138,11 @@ enum class Lift { by_hand, arrived };
 // beside the others.
 [[nodiscard]] Change evict(const Record& base, const GrantId& victim, const AcquireSpec& spec,
                            const std::vector<Ticket>& waiting = {});
+
+// Like evict(), but for a handover that was never claimed. It records no crash, and the previous
+// holder stays on record.
+[[nodiscard]] Change evict_offer(const Record& base, const GrantId& victim, const AcquireSpec& spec,
+                                 const std::vector<Ticket>& waiting = {});
 
 // Writes the record back as it is if `client` still holds `token`.
 [[nodiscard]] Change confirm(const Record& base, const ClientId& client, FencingToken token);

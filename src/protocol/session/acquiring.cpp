@@ -34,6 +34,22 @@ auto after_lapsed_reservations(Grant grant, ReservationWatch watch, Instant now)
   };
 }
 
+// `observed` is the record that determined the observation time.
+GrantChange eviction_change(const EvictionBasis& basis, const Record& observed,
+                            std::size_t servers) {
+  const Holder* holder = observed.find(basis.victim);
+  const bool may_be_offer =
+      holder != nullptr && holder->ticket && keeps_heartbeats(observed, holder->token, servers);
+  return [victim = basis.victim, is_unclaimed = basis.is_unclaimed, may_be_offer, servers](
+             const Record& base, const AcquireSpec& spec, const std::vector<Ticket>& waiting) {
+    if (may_be_offer && !keeps_heartbeats(base, victim.token, servers)) {
+      return Change::decline(Declined::held);  // The observation may have been too short.
+    }
+    return may_be_offer && is_unclaimed ? evict_offer(base, victim, spec, waiting)
+                                        : evict(base, victim, spec, waiting);
+  };
+}
+
 NextStep give_up(SessionStep& step, Event reason) {
   step.output.events.push_back(std::move(reason));
   return BeginReleasing{};
@@ -240,11 +256,8 @@ std::optional<Propose> Acquiring::propose_eviction(SessionStep& step, Attempts& 
   if (!waiter_.is_queued(contender)) {
     waiter_.sweep(step, attempts, contender);  // There may be no live waiter to do this.
   }
-  Operation operation = grant_operation(
-      step.now, attempts, contender,
-      [victim = basis->victim](const Record& base, const AcquireSpec& spec, const auto& waiting) {
-        return evict(base, victim, spec, waiting);
-      });
+  Operation operation = grant_operation(step.now, attempts, contender,
+                                        eviction_change(*basis, record, contender.setup().servers));
   // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.intent = Intent::evict;
   operation.victim = basis->victim.token;
@@ -266,7 +279,9 @@ NextStep Acquiring::on_reply(SessionStep& step, Attempts& attempts, Contender& c
       return give_up(step, std::move(*reason));
     }
     if (waiter_.is_queued(contender) && attempts.proposer().idle()) {
-      if (auto handover = received_handover(contender, step.now)) {
+      // A value that replaces the handover may still be chosen, even after its attempt has failed.
+      if (auto handover = received_handover(contender, step.now);
+          handover && handover->token >= proposed_token_) {
         if (waiter_.stall().suspects_dead_waiters()) {
           contender.place().distrust_queue();
         }
@@ -346,6 +361,11 @@ NextStep Acquiring::on_outage(SessionStep& step, Attempts& attempts) {
 
 void Acquiring::on_value_sent(SessionStep& step, GrantHistory& history, const SentValue& sent) {
   first_sent_ = first_sent_.value_or(step.now);
+  for (const Holder& holder : sent.value->holders) {
+    if (holder.op == op_) {
+      proposed_token_ = std::max(proposed_token_, holder.token);
+    }
+  }
   history.before_proposing_grant(step, op_, sent.is_fast);
 }
 

@@ -84,6 +84,7 @@ class Acquiring {
   Instant began_;
   OpId op_;
   std::optional<Instant> first_sent_;  // The first value with `op_` was sent after this time.
+  FencingToken proposed_token_;        // This is the highest that it has proposed for itself.
   bool may_try_fast_;
   bool is_evicting_ = false;  // The latest proposal was an eviction.
   bool insists_ = false;      // The next prepare overrides holders that may never have been chosen.

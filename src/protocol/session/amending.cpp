@@ -8,7 +8,14 @@ namespace dexlock::phases {
 
 NextStep Amending::attempt(Instant now, const Contender& contender,
                            const GrantHistory& history) const {
-  auto change = [amendment = amendment_](const Record& base, ReleaseSpec spec) {
+  // The session runs this function after it has added the promises to the view.
+  auto change = [amendment = amendment_, &view = contender.view()](const Record& base,
+                                                                   ReleaseSpec spec) {
+    if (const auto* dead = std::get_if<ReleaseDead>(&amendment);
+        dead != nullptr && view.shows_no_claim(base, dead->token)) {
+      const ReleaseDead unused{.client = dead->client, .token = dead->token, .is_unclaimed = true};
+      return apply_amendment(unused, base, std::move(spec));
+    }
     return apply_amendment(amendment, base, std::move(spec));
   };
   Operation operation{

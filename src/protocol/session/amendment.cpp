@@ -13,10 +13,11 @@ namespace {
 Change release_as_crashed(const ReleaseDead& dead, const Record& base, ReleaseSpec spec) {
   spec.client = dead.client;
   spec.token = dead.token;
+  spec.used_token = dead.is_unclaimed ? FencingToken{} : dead.token;
   const WallTime now = spec.now;
   Change change = release(base, std::move(spec));
   const Holder* holder = base.find(dead.token);
-  if (!change.next || holder == nullptr || holder->client != dead.client) {
+  if (!change.next || dead.is_unclaimed || holder == nullptr || holder->client != dead.client) {
     return change;
   }
   if (change.next->last != base.last) {

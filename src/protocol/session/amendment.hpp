@@ -27,6 +27,7 @@ struct LiftHold {
 struct ReleaseDead {
   ClientId client;
   FencingToken token;
+  bool is_unclaimed = false;  // The servers have shown that this is an unused handover.
 };
 // This applies any other pure function of the record and the queue.
 struct Alter {

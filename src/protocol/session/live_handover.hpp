@@ -1,5 +1,5 @@
-// Keeps a client that asks for the lock from handing it to a waiter that may be dead. The next
-// holder would record that handover as a crash, and fence a host that never had the lock.
+// Keeps a client that asks for the lock from handing it to a waiter that may be dead. The lock
+// would then be unused until another client has evicted that waiter.
 //
 // Threads: pure functions.
 #pragma once

@@ -18,6 +18,10 @@ constexpr std::size_t kObserversMax = 2 * kHoldersMax;
 
 }  // namespace
 
+bool keeps_heartbeats(const Record& record, FencingToken token, std::size_t servers) {
+  return servers == 1 || record.count < count_of(token) + kPastBeatsMax;
+}
+
 LockView::LockView(std::size_t servers, Epoch epoch, ClientId me, std::uint32_t drift_ppm)
     : epoch_(epoch),
       me_(me),
@@ -234,11 +238,33 @@ const Observer* LockView::observer_of(const Holder& holder) const {
   return holder.client == me_ || at == observers_.end() ? nullptr : &at->second;
 }
 
-ObservationTimes LockView::needed_for(const Holder& holder, Nanoseconds later) const {
-  const auto needed = [&](bool claimed) {
-    return observation_time(holder.terms, claimed, drift_ppm_) + later;
-  };
-  return ObservationTimes{needed(true), needed(!holder.ticket)};
+ObservationTimes LockView::needed_for(const Record& record, const Holder& holder,
+                                      Nanoseconds later) const {
+  const Nanoseconds full = observation_time(holder.terms, true, drift_ppm_) + later;
+  if (!holder.ticket || !keeps_heartbeats(record, holder.token, states_.size())) {
+    return ObservationTimes{full, full};
+  }
+  Terms offer = holder.terms;
+  offer.stop = {};  // No work begins under a handover before its claim.
+  return ObservationTimes{full, observation_time(offer, false, drift_ppm_) + later};
+}
+
+bool LockView::shows_no_claim(const Record& record, FencingToken token) const {
+  const Holder* holder = record.find(token);
+  const Observer* observer = holder != nullptr && holder->ticket ? observer_of(*holder) : nullptr;
+  if (observer == nullptr || !keeps_heartbeats(record, token, states_.size())) {
+    return false;
+  }
+  std::size_t witnesses = 0;
+  for (std::size_t server = 0; server < states_.size(); ++server) {
+    const auto& seen = observer->sightings()[server];  // It may come from an earlier process.
+    const auto& state = states_[server];
+    if (seen && seen->whole && state && state->boot == seen->boot &&
+        !state->beats.contains(token)) {
+      ++witnesses;
+    }
+  }
+  return witnesses >= majority(states_.size());
 }
 
 std::optional<EvictionBasis> LockView::dead_holder(const Record& record, Nanoseconds later,
@@ -248,7 +274,7 @@ std::optional<EvictionBasis> LockView::dead_holder(const Record& record, Nanosec
     if (observer == nullptr) {
       continue;
     }
-    if (auto basis = observer->ready(needed_for(holder, later), now)) {
+    if (auto basis = observer->ready(needed_for(record, holder, later), now)) {
       return basis;
     }
   }
@@ -260,8 +286,9 @@ std::optional<Nanoseconds> LockView::takeover_wait(const Record& record, Nanosec
   std::optional<Nanoseconds> shortest;
   for (const Holder& holder : record.holders) {
     const Observer* observer = observer_of(holder);
-    const auto left = observer != nullptr ? observer->wait_left(needed_for(holder, later), now)
-                                          : std::optional<Nanoseconds>{};
+    const auto left = observer != nullptr
+                          ? observer->wait_left(needed_for(record, holder, later), now)
+                          : std::optional<Nanoseconds>{};
     if (left && (!shortest || *left < *shortest)) {
       shortest = left;
     }

@@ -17,6 +17,10 @@
 
 namespace dexlock {
 
+// Returns false if so many grants have followed `token` that a server may have dropped its
+// heartbeats, while an unchosen value on that server did not list it.
+[[nodiscard]] bool keeps_heartbeats(const Record& record, FencingToken token, std::size_t servers);
+
 class LockView {
  public:
   // Watches all holders but `me`. `drift_ppm`: of this machine's clocks.
@@ -57,6 +61,8 @@ class LockView {
                                                          Instant now) const;
   [[nodiscard]] std::optional<Nanoseconds> takeover_wait(const Record& record, Nanoseconds later,
                                                          Instant now) const;
+  // Returns true if `token` is a handover that had not been claimed when this view was created.
+  [[nodiscard]] bool shows_no_claim(const Record& record, FencingToken token) const;
 
  private:
   void learn_handover_boots();
@@ -67,7 +73,8 @@ class LockView {
   [[nodiscard]] std::ptrdiff_t votes_for(const State& vote) const;
   [[nodiscard]] bool is_likelier(const State& a, const State& b) const;
   [[nodiscard]] const Observer* observer_of(const Holder& holder) const;
-  [[nodiscard]] ObservationTimes needed_for(const Holder& holder, Nanoseconds later) const;
+  [[nodiscard]] ObservationTimes needed_for(const Record& record, const Holder& holder,
+                                            Nanoseconds later) const;
 
   Epoch epoch_;
   ClientId me_;

@@ -44,14 +44,17 @@ void QueueStall::observe_record(const Contender& contender, Instant now) {
   if (is_in_use) {
     in_use_at_ = now;
   }
+  // The eviction of an unused handover leaves the previous holder unchanged.
   const bool was_released =
-      record.holders.size() != holders_ && (!record.last || record.last->how != EndKind::expired);
+      record.holders.size() != holders_ &&
+      (!record.last || (record.last->how != EndKind::expired && record.last->token != departed_));
   if (!since_ || is_in_use || record.count != grants_ || was_released) {
     restart(now);
     watch_ = {};
   }
   grants_ = record.count;
   holders_ = record.holders.size();
+  departed_ = record.last ? record.last->token : FencingToken{};
   heartbeats_ = heartbeats;
 }
 

@@ -55,6 +55,7 @@ class QueueStall {
   // These are from the latest observation.
   std::uint64_t grants_ = 0;
   std::size_t holders_ = 0;
+  FencingToken departed_;
   std::uint32_t heartbeats_ = 0;  // This is a checksum.
   std::vector<Ticket> ahead_;
   Nanoseconds needed_{};

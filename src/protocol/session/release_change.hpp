@@ -26,7 +26,8 @@ inline ReleaseSpec release_spec(const Contender& contender, const GrantHistory& 
                      .outcome = history.outcome(),
                      .outcome_token = history.token(),
                      .now = contender.wall_time(),
-                     .command = setup.command};
+                     .command = setup.command,
+                     .used_token = history.token()};
 }
 
 // Calls `change` with `spec` and the waiters that the servers' promises show.

@@ -12,7 +12,21 @@
    What is checked.  Whoever begins to believe that it holds, or goes on to, finds nobody else who believes,
    nor anybody who has lost and may still be stopping its work for T2.
 
+   With HANDOVER, the first token is an offer.  Its client either claims it, or proposes a grant of its own under
+   the same client ID, as get-lock does.  That proposal may take effect at any later time.  The model then also
+   checks that no work ever begins under a token that is removed without a fence.  A failover takes the heartbeats
+   from all servers at once.
+
    Each -DNAME of the list in tests/sim/model/run breaks one rule and must be found out. */
+
+#if defined(WORK_BEFORE_CLAIM) || defined(LOST_CLAIM_UNFENCED) || defined(LOST_CLAIM_NO_STOP) || \
+    defined(FAILOVER_KEEPS_BOOT) || defined(OFFER_BY_CLIENT_ID) || defined(REPLACED_OFFER_USED)
+#define HANDOVER
+#endif
+#ifdef HANDOVER
+#define TOKENS 3
+#define CLAIM 1                   /* the lease of an offer */
+#endif
 
 #ifndef T
 #define T 3                       /* a lease; with less, no heartbeat outlives the observation it fell into */
@@ -57,7 +71,7 @@
 #endif
 
 /* Servers 0 and 2 are alike: of a single heartbeat, 0 may be the one that it reaches first. */
-#if BEATS == 1 && TOKENS == 2 && !defined(ANY_RESTARTS)
+#if BEATS == 1 && (TOKENS == 2 || defined(HANDOVER)) && !defined(ANY_RESTARTS)
 #define FIRST_OF_0_AND_2 0
 #else
 #define FIRST_OF_0_AND_2 7        /* none */
@@ -87,6 +101,14 @@ byte sent;                        /* age of the holder's newest heartbeat */
 byte calm[12];                    /* [4 * waiter - 8 + server] for how long it has seen no change there */
 #ifdef OBSERVE_FROM_SENDING
 byte asked[4];                    /* age of the look under way */
+#endif
+
+#ifdef HANDOVER
+byte worked;                      /* Client 1 has worked under these tokens, one bit each. */
+byte unfenced;                    /* These tokens were removed as unused offers. */
+bool replacing;                   /* Client 1 has proposed to replace its offer. */
+
+inline mark(set, one) { set = set | BIT(one); assert((worked & unfenced) == 0) }
 #endif
 
 #define DOWN(ticks) ticks = (ticks > 0 -> ticks - 1 : 0)
@@ -138,6 +160,16 @@ inline believe(client, age) {
   fi
 }
 
+inline work_under_mine(age) {
+#ifdef HANDOVER
+  if
+  :: age < T -> mark(worked, mine)
+  :: else
+  fi;
+#endif
+  believe(1, age)
+}
+
 /* A heartbeat arrives. */
 inline arrive(s) {
   flying = flying & (ALL - BIT(s));
@@ -160,11 +192,26 @@ active proctype Holder() {
   byte acks;                      /* servers that have acknowledged it */
 
   do
+#ifdef HANDOVER
+  :: atomic { mine == 1 && !learned && start[1] < CLAIM -> learned = true; lease[1] = CLAIM - start[1];
+#ifdef WORK_BEFORE_CLAIM
+       work[1] = lease[1] + T2; mark(worked, 1);
+#endif
+       start[1] = T }
+  :: atomic { mine == 1 && !learned && !replacing -> replacing = true;
+#ifndef REPLACED_OFFER_USED
+       mine = 0; start[1] = 0
+#endif
+     }
+  :: atomic { replacing && holder == 1 && token == 1 -> mark(unfenced, 1); record_says(1); mine = token }
+  :: atomic { mine > 1 && !learned -> learned = true;
+#else
   :: atomic { mine != 0 && !learned -> learned = true;
+#endif
 #ifdef LEASE_FROM_REPLY
        start[1] = 0;
 #endif
-       believe(1, start[1]); start[1] = T }
+       work_under_mine(start[1]); start[1] = T }
 
   :: atomic { BELIEVES && number < BEATS ->
        number++;
@@ -180,7 +227,7 @@ active proctype Holder() {
 #ifdef LEASE_FROM_ACK
        sent = 0;
 #endif
-       believe(1, sent); acks = 0; sent = T }
+       work_under_mine(sent); acks = 0; sent = T }
 
   /* Fenced by an eviction that came to nothing: the record is written again. */
   :: atomic { BELIEVES && fences != 0 && holder == 1 && token == mine -> accepted();
@@ -207,7 +254,7 @@ active proctype Holder() {
 
   :: atomic { learned && lease[1] == 0 -> mine = 0; learned = false; number = 0 }
 
-#if TOKENS > 2
+#if TOKENS > 2 && !defined(HANDOVER)
   :: atomic { mine == 0 && token < TOKENS && (holder == 0 || holder == 1) -> start[1] = 0 };
      atomic {
        if
@@ -255,7 +302,29 @@ inline promise(s) {
   fi
 }
 
-#define CALM(s) (HAS(seen, s) && calm[4 * me - 8 + s] == OBSERVATION)
+#ifdef HANDOVER
+#ifdef OFFER_BY_CLIENT_ID
+#define IS_OFFER (holder == 1)
+#else
+#define IS_OFFER (victim == 1)
+#endif
+#define WHOLE(s) (boot_seen[s] == 0)      /* The handover names this boot ID. */
+#ifdef LOST_CLAIM_NO_STOP
+#define AFTER_RESTART T
+#else
+#define AFTER_RESTART OBSERVATION
+#endif
+#define NEEDED(s) (IS_OFFER && beat_seen[s] == 0 -> (WHOLE(s) -> CLAIM : AFTER_RESTART) : OBSERVATION)
+#ifdef LOST_CLAIM_UNFENCED
+#define VOUCHES(s) true
+#else
+#define VOUCHES(s) (!HAS(witnesses, s) || WHOLE(s))
+#endif
+#else
+#define NEEDED(s) OBSERVATION
+#endif
+
+#define CALM(s) (HAS(seen, s) && calm[4 * me - 8 + s] >= NEEDED(s))
 #define STANDS(s) (HAS(votes, s) && promised[s] == me)
 #ifdef CALM_MINORITY
 #define CALM_ENOUGH (seen == ALL && CALM(0) + CALM(1) + CALM(2) >= 1)
@@ -324,6 +393,12 @@ proctype Waiter(byte me) {
         atomic {
           if
           :: MAJORITY(STANDS(0), STANDS(1), STANDS(2)) && token == victim && holder != 0 ->
+#ifdef HANDOVER
+             if
+             :: IS_OFFER && basis == 0 && VOUCHES(0) && VOUCHES(1) && VOUCHES(2) -> mark(unfenced, victim)
+             :: else
+             fi;
+#endif
              record_says(me); granted = true; forget_what_was_seen()
           :: else -> start[me] = T
           fi;
@@ -358,6 +433,11 @@ active proctype Restarts() {
 #ifdef ANY_RESTARTS
   :: atomic { done < RESTARTS -> done++; restart(0) }
   :: atomic { done < RESTARTS -> done++; restart(2) }
+#endif
+#ifdef FAILOVER_KEEPS_BOOT
+  :: atomic { done < RESTARTS -> done++; beat[0] = 0; beat[1] = 0; beat[2] = 0 }
+#elif defined(HANDOVER)
+  :: atomic { done < RESTARTS -> done++; restart(0); restart(1); restart(2) }
 #endif
   :: done == RESTARTS -> break
   od
