@@ -57,13 +57,15 @@ void name_holders(const GetLockCall& call, const Session& session, GetOutcome& o
   if (!record.is_free()) {
     const Holder* mine = record.find(call.lock.saved.client);
     const Holder& holder = mine != nullptr ? *mine : record.holders.front();
-    outcome.holder = who_or_id(holder.who, holder.client);
     outcome.holder_token = holder.token.value;
     outcome.heartbeat = mine != nullptr ? session.saved().beat : 0;
     for (const auto& state : session.states()) {
       if (state && state->beats.contains(holder.token)) {
         outcome.heartbeat = std::max(outcome.heartbeat, state->beats.at(holder.token));
       }
+    }
+    if (!holder.ticket || outcome.heartbeat != 0) {  // Otherwise, the lock has only been offered.
+      outcome.holder = who_or_id(holder.who, holder.client);
     }
   }
   if (record.last) {

@@ -536,6 +536,20 @@ TEST_F(GetLockRules, ATakeoverThatBecomesPossibleDuringACallDoesNotCancelItsDela
   }
 }
 
+TEST_F(GetLockOnADatabase, AnUnusedOfferIsNotReportedAsTheHolder) {
+  ASSERT_TRUE(holds(script));
+  const std::string first = get(rival).value().holder;
+  advance(1s);
+  ASSERT_FALSE(holds(rival));
+  ASSERT_TRUE(hand_over(script).value().done);
+  const GetOutcome offered = get(script).value();
+  EXPECT_FALSE(offered.held);
+  EXPECT_EQ(offered.holder, "");
+  EXPECT_EQ(offered.departed, first);
+  ASSERT_TRUE(holds(rival));
+  EXPECT_NE(get(script).value().holder, "");
+}
+
 TEST_F(GetLockOnADatabase, ALoopWithADelayQueuesAndTakesOver) {
   OneShotOptions options = terms(10s);
   options.delay = 500ms;

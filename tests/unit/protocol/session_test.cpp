@@ -343,14 +343,15 @@ TEST_F(SessionTest, TellsWhenTheEarliestTakeoverIs) {
 }
 
 // The terms of the holder count, from the record, not the waiter's.
-TEST_F(SessionTest, TellsFromALookWhetherTheLockCanBeHad) {
+TEST_F(SessionTest, AProbeReportsWhetherTheLockIsAvailable) {
   const auto looker = cluster.add("looker");
   const auto may_be_had = [&] {
-    cluster.view(looker);
+    const auto before = cluster.count<LockRead>(looker);
+    cluster.acquire(looker, Patience::probe);
     cluster.run_for(Nanoseconds(0));
-    return cluster.session(looker).may_be_had(cluster.clock(looker));
+    EXPECT_FALSE(cluster.holds(looker));
+    return cluster.count<LockRead>(looker) > before;
   };
-  EXPECT_FALSE(cluster.session(looker).may_be_had(cluster.clock(looker)));  // nobody was asked yet
   EXPECT_TRUE(may_be_had());
   const auto a = holder("a");
   EXPECT_FALSE(may_be_had());
