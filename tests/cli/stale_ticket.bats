@@ -31,10 +31,11 @@ without() { # SERVER COMMAND...
   dex-lock list | grep '^x  *free'
 }
 
-@test "the waiter receives the lock and is fenced if only one of two reachable servers shows that it has left" {
+@test "the waiter is offered the lock, but not fenced, if only one of two reachable servers shows that it has left" {
   without b release-lock --owner holder x
   run -1 on_host other get-lock --owner other x
   on_host other release-lock --owner other x
-  within "$PATIENCE" dex-lock run --fence-previous 'echo "$DEXLOCK_PREVIOUS_TOKEN" >fenced' x -- true
-  [ "$(<fenced)" = 2 ]
+  within "$PATIENCE" dex-lock run --fence-previous 'echo "$DEXLOCK_PREVIOUS_TOKEN" >fenced' x -- printenv DEXLOCK_TOKEN >token
+  [ "$(<token)" = 3 ]
+  [ ! -e fenced ]
 }

@@ -30,7 +30,7 @@ class GatewayOperation final : public LockOperation {
     if (!call_.group.empty() && call_.group != group_) {
       return fail(Errc::bad_config,
                   "this gateway uses the locks of group " + group_ +
-                      ", but the client has used group " + call_.group +
+                      ", but the client expects group " + call_.group +
                       " | configure the same lock servers on all gateways; if the servers were "
                       "reinstalled, run init-lock --new-group on the client");
     }

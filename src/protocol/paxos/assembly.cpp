@@ -232,9 +232,9 @@ std::string Assembly::named_group_problem(const std::string& found) const {
   return origin_ + " names group " + remembered_.value_or("") + ", but " + found + " | check " +
          (hides_group_ ? "that the address and the login lead to the right store"
                        : "the addresses, mounts, SSH user and remote_path") +
-         " | if the ID is mistyped, or you have moved to a new group, remove the ID, and run "
-         "dex-lock doctor to see the right one | if the data was lost and has not been recovered "
-         "yet, " +
+         " | if the ID is mistyped, abbreviated, outdated or copied from another configuration, "
+         "remove it, and run dex-lock doctor to see the right one | only if that group's data was "
+         "lost and has not been recovered yet, " +
          (hides_group_ ? loss_advice_ : "follow \"Backups and clones\" in docs/operations.md");
 }
 
