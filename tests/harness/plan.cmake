@@ -7,6 +7,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_L
 file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/plan DEXLOCK_PLAN REGEX "^test ")
 file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/plan DEXLOCK_PARTS REGEX "^part ")
 list(TRANSFORM DEXLOCK_PARTS REPLACE "^part +([^ ]+) +([^ ]+) .*" "\\1:\\2")
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/plan DEXLOCK_ALONE REGEX "^alone ")
+list(TRANSFORM DEXLOCK_ALONE REPLACE "^alone +" "")
 
 # read_plan(NAME FILE...) sets `tier`, `parts`, `file_labels` and `scheduling`, which is a list of test properties.
 function(read_plan name)
@@ -87,6 +89,9 @@ function(planned_test name label limit)
     add_test(NAME ${name} COMMAND ${runner} ${ARG_COMMAND} ${only})
     set_tests_properties(${name} PROPERTIES
       LABELS "${labels}" ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77 ${scheduling} ${ARG_PROPERTIES})
+    if(name IN_LIST DEXLOCK_ALONE)
+      set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
+    endif()
   endforeach()
 endfunction()
 
