@@ -36,8 +36,9 @@ struct KeptConnection {
 class ConnectionPool {
  public:
   virtual ~ConnectionPool() = default;
-  // Returns a connection that was kept under this key, for this caller alone. Waits only briefly.
-  virtual std::optional<KeptConnection> take(const std::string& key) = 0;
+  // Returns the newest connection whose key matches this shell pattern, unless it was made before
+  // `since`. It is for this caller alone. Waits only briefly.
+  virtual std::optional<KeptConnection> take(const std::string& pattern, std::uint64_t since) = 0;
   virtual void keep(const std::string& key, KeptConnection connection) = 0;
 };
 

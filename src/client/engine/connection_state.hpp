@@ -32,6 +32,7 @@ struct ConnectionSettings {
   SteadyTime wait_ends{};                    // See GroupDiscovery::note_wait().
   std::string first_lock = {};               // The client has used its first lease on this lock.
   std::any shared_by_links = {};
+  std::optional<ConnectionPurpose> purpose = {};
 };
 
 struct ConnectionState {

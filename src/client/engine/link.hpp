@@ -17,6 +17,7 @@
 
 #include "client/backends/capabilities.hpp"
 #include "client/backends/connection_pool.hpp"
+#include "client/backends/connection_purpose.hpp"
 #include "client/engine/external_admin.hpp"
 #include "client/engine/reply_delay.hpp"
 #include "dexlock/error.hpp"
@@ -92,6 +93,7 @@ class Link {
     // empty, because it wants an answer from every server.
     std::function<bool()> is_needed = {};
     std::function<bool()> is_second_attempt = {};  // An earlier attempt to connect is still open.
+    std::function<ConnectionPurpose()> purpose = {};
   };
   using ReplyHandler = std::function<void(Reply&&)>;
   using AnswerHandler = std::function<void(const Answer&)>;
@@ -110,7 +112,7 @@ class Link {
   // The owner has waited too long, and will use a new link. Returns false if this link has not
   // started anything that could still succeed.
   virtual bool on_overdue() { return true; }
-  // Returns true if open() has taken a connection from the pool.
+  // Returns true if the latest handshake belongs to a connection from the pool.
   [[nodiscard]] virtual bool is_from_pool() const { return false; }
   // For a message that says that nothing has greeted yet: what came instead, and where to look.
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }

@@ -40,6 +40,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
   const std::uint64_t id = state_.link_id = ++links_made_;
   Link::Handlers handlers{.call_delay = call_delay_, .is_needed = handlers_.is_needed};
   handlers.on_greeting = [this, id](const LinkGreeting& greeting) {
+    state_.is_from_pool = state_.link->is_from_pool();
     state_.link_id == id ? handlers_.on_greeting(greeting) : bring_back(id, greeting);
   };
   handlers.on_down = [this, id](Error why) { on_link_down(id, std::move(why)); };
@@ -55,6 +56,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
                           .of_waiter = wait.count() > 0 ? wait : SteadyTime::duration::max()};
   };
   handlers.is_second_attempt = [this] { return overdue_attempt_.link != nullptr; };
+  handlers.purpose = [this] { return settings_.purpose.value_or(ConnectionPurpose()); };
   handlers.longest_wait = [this] { return settings_.longest_lease / 4; };
   if (handlers_.on_silent) {
     handlers.on_silent = [this, id](Error why) {
@@ -126,7 +128,6 @@ void ServerConnection::reopen() {
 
 void ServerConnection::open_link() {
   state_.link->open();
-  state_.is_from_pool = state_.link->is_from_pool();
   if (!settings_.first_lock.empty()) {
     state_.link->prepare_for_lease(settings_.first_lock);
   }

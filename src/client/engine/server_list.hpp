@@ -92,6 +92,13 @@ class ServerList {
   void expect_lease(const std::string& name, std::chrono::nanoseconds lease);
   void assume_delay(std::chrono::milliseconds delay);
   [[nodiscard]] std::chrono::nanoseconds longest_lease() const { return settings_.longest_lease; }
+  // Call this before the connections are opened. Only the first call counts. A group that this host
+  // has left gives no right to old connections.
+  void set_purpose(const ConnectionPurpose& purpose) {
+    if (!settings_.purpose) {
+      settings_.purpose = purpose.group == remembered_ ? purpose : ConnectionPurpose();
+    }
+  }
 
  private:
   friend class GroupDiscovery;

@@ -97,6 +97,14 @@ void OwnerState::set_renewal_failure(Instant lease_start, const std::string& cau
   note(".errors").write(std::to_string(lease_start.boot.count()) + ' ' + cause);
 }
 
+std::chrono::seconds OwnerState::waits_until() const {
+  return std::chrono::seconds(parse_number(note(".waits").read(), kSmallNumberMax).value_or(0));
+}
+
+void OwnerState::set_waits_until(std::chrono::seconds time) const {
+  note(".waits").write(time.count() > 0 ? std::to_string(time.count()) : "");
+}
+
 Result<OwnerIdentity> find_owner_of(const std::string& lock_file, const fs::path& state_dir,
                                     const std::optional<std::string>& given) {
   return find_owner(given, [&](const std::string& key) {

@@ -55,6 +55,10 @@ class OwnerState {
   [[nodiscard]] std::string renewal_failure(Instant lease_start) const;
   void set_renewal_failure(Instant lease_start, const std::string& cause) const;
 
+  // The owner counts as a standby until this time of the boot clock. Zero means that it does not.
+  [[nodiscard]] std::chrono::seconds waits_until() const;
+  void set_waits_until(std::chrono::seconds time) const;
+
  private:
   [[nodiscard]] OwnerNote note(const char* suffix) const;
   [[nodiscard]] std::optional<Saved> parse(const std::optional<std::string>& text) const;

@@ -8,6 +8,7 @@
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
+#include "client/ops/standby_status.hpp"
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/longer_terms.hpp"
 
@@ -24,6 +25,7 @@ class GatewayOperation final : public LockOperation {
         began_(now()) {}
 
   Result<GatewayReply> run() {
+    cluster().servers().set_purpose(purpose());
     cluster().servers().expect_lease(name(), call_.timeout);
     TRY(await([this] { end_step(); }, {}));
     group_ = cluster().group()->id;
@@ -52,6 +54,16 @@ class GatewayOperation final : public LockOperation {
   }
 
  private:
+  ConnectionPurpose purpose() {
+    using Kind = GatewayCall::Kind;
+    if (call_.kind == Kind::check || call_.kind == Kind::restart || call_.hold.id.empty()) {
+      return {};
+    }
+    return call_.kind == Kind::acquire
+               ? StandbyStatus(cluster(), state_of(call_.hold)).purpose()
+               : ConnectionPurpose{ConnectionPurpose::Kind::hold, call_.group};
+  }
+
   Result<GatewayReply> check() {
     TRY(await([this] { drive_as_bystander(false).view(); },
               [](const Event& event) { return std::holds_alternative<LockRead>(event); }));

@@ -13,6 +13,7 @@
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/quiet_holders.hpp"
 #include "client/ops/record_description.hpp"
+#include "client/ops/standby_status.hpp"
 #include "client/ops/stored_value.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/lease/timing.hpp"
@@ -98,6 +99,10 @@ class GetLock final : public LockOperation {
       renewal_.emplace(call_, began);
     }
     limit_ = renewal_ ? renewal_->limit() : call_.limit(get_lock_limit(call_.options));
+    cluster().servers().set_purpose(
+        renewal_ && lock.saved.record
+            ? ConnectionPurpose{ConnectionPurpose::Kind::hold, lock.saved.group}
+            : StandbyStatus(cluster(), lock.state).purpose());
     cluster().servers().expect_lease(name(), call_.options.timeout);
     if (!call_.is_strict()) {
       assumed_delay_.emplace(cluster(), lock);
@@ -300,6 +305,11 @@ class GetLock final : public LockOperation {
       driver()->observe_own_hold();
     }
     remember_seen();
+    if (acquisition_ && call_.is_confirmed) {
+      StandbyStatus(cluster(), call_.lock.state).clear();
+    } else if (acquisition_ && call_.denial == Denial::refused) {
+      StandbyStatus(cluster(), call_.lock.state).note_waiting(call_.options.step);
+    }
     if (assumed_delay_ &&
         (call_.is_confirmed || (!call_.reason.empty() && call_.denial != Denial::lost))) {
       assumed_delay_->note_answer();

@@ -6,6 +6,7 @@
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
+#include "client/ops/standby_status.hpp"
 
 namespace dexlock {
 namespace {
@@ -32,6 +33,7 @@ class OwnerRelease : public LockOperation {
   // Releases what the owner holds or may hold, until a majority has confirmed it. A longer `lease`
   // allows more time for slow servers, and a handshake needs the time of several replies.
   void release(milliseconds limit, Nanoseconds lease, Completion<void> released) {
+    StandbyStatus(cluster(), lock_.state).clear();
     const bool may_hold = lock_.saved.token.value != 0 || lock_.saved.maybe_listed;
     // The owner stops believing in its lease first, whatever happens afterwards.
     const auto saved = may_hold ? lock_.state.save(given_up(lock_.saved)) : Result<void>();
@@ -124,6 +126,7 @@ class ReleaseLock final : public OwnerRelease {
     }
     const Nanoseconds lease = lock_.is_held_at(now()) ? lock_.saved.lease : Nanoseconds();
     const AssumedDelay delay(cluster(), lock_);
+    cluster().servers().set_purpose({ConnectionPurpose::Kind::hold, lock_.saved.group});
     cluster().servers().expect_lease(name(), lease);
     release(kShortestCall, lease, [this, delay](const Result<void>& released) {
       if (released) {

@@ -1,4 +1,4 @@
-# An open connection is reused only for the destination that ssh would choose now.
+# A new request reuses an open connection only for the destination that ssh would choose now.
 bats_require_minimum_version 1.5.0
 
 setup() {
@@ -44,7 +44,7 @@ both_are_refused() {
   both_are_refused
 }
 
-@test "no connection through a ProxyCommand is reused" {
+@test "no new request reuses a connection through a ProxyCommand" {
   configure "ProxyCommand xargs -a $PWD/chosen busybox nc 127.0.0.1"
   port 1 >chosen
   leave_connections
@@ -52,7 +52,7 @@ both_are_refused() {
   both_are_refused
 }
 
-@test "no connection through a wrapper in DEXLOCK_SSH is reused" {
+@test "no new request reuses a connection through a wrapper in DEXLOCK_SSH" {
   configure
   echo "exec ssh -p \$(cat $PWD/chosen) \"\$@\"" >wrapper
   export DEXLOCK_SSH="sh $PWD/wrapper"

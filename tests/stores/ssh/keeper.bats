@@ -215,7 +215,7 @@ END
   mapfile -t before < <(connections)
   sshd_pause 1
   sshd_pause 2
-  get-lock y 30 3>&- 4>&- &
+  get-lock x 30 3>&- 4>&- &
   caller=$!
   wait_for 180 none_kept
   kill -KILL "$caller"

@@ -85,10 +85,10 @@ teardown() {
 }
 
 # bats test_tags=timed
-@test "a shared login ends when it is idle, and takes no new command after an hour" {
+@test "a shared login ends when it is idle, and takes no new request after a minute" {
   export DEXLOCK_KEEPER_IDLE=3
   job
-  find "$DEXLOCK_STATE" -type s -exec touch -d '-61 minutes' {} +
+  find "$DEXLOCK_STATE" -type s -exec touch -d '-61 seconds' {} +
   job
   has_logins 2
   wait_for 60 has_no_master

@@ -28,14 +28,15 @@ KeeperPool::~KeeperPool() {
   }
 }
 
-std::optional<KeptConnection> KeeperPool::take(const std::string& key) {
+std::optional<KeptConnection> KeeperPool::take(const std::string& pattern, std::uint64_t since) {
   call();
-  if (!is_greeted() || !send_message(socket_.get(), "take " + key)) {
+  if (!is_greeted() ||
+      !send_message(socket_.get(), "take " + pattern + ' ' + std::to_string(since))) {
     return std::nullopt;
   }
   auto message = hear();
   auto kept = message ? parse_kept("kept", std::move(*message)) : std::nullopt;
-  return kept && kept->key == key ? std::optional(std::move(kept->connection)) : std::nullopt;
+  return kept ? std::optional(std::move(kept->connection)) : std::nullopt;
 }
 
 void KeeperPool::keep(const std::string& key, KeptConnection connection) {

@@ -21,7 +21,7 @@ class KeeperPool final : public ConnectionPool {
   KeeperPool(KeeperUse use, std::filesystem::path directory);
   ~KeeperPool() override;  // starts a keeper if there is none and something to keep
 
-  std::optional<KeptConnection> take(const std::string& key) override;
+  std::optional<KeptConnection> take(const std::string& pattern, std::uint64_t since) override;
   void keep(const std::string& key, KeptConnection connection) override;
 
   // Why there is no keeper although one may be used, in one line; for those who ask.

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/digest.hpp"
+#include "client/backends/connection_purpose.hpp"
 #include "client/backends/ssh/login_ledger.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/process_table.hpp"
@@ -23,8 +24,6 @@
 namespace dexlock {
 namespace {
 
-// After this time, the user's keys or the server's DNS records may have changed.
-constexpr std::chrono::seconds kSharedLoginAgeMax{3600};
 constexpr std::chrono::seconds kSlowestReaper{10};
 constexpr std::size_t kSharedNameLength = 16;
 constexpr std::size_t kSocketIdBytes = 4;
@@ -73,8 +72,9 @@ bool leaves_zombies(const std::filesystem::path& directory) {
 
 }  // namespace
 
+// A busy host starts a master every minute, so a longer idle time would let them pile up.
 void enable_shared_logins(std::chrono::seconds idle) {
-  shared_idle_time = std::min(idle, kSharedLoginAgeMax);
+  shared_idle_time = std::min(idle, kReusedAgeMax);
 }
 
 std::chrono::seconds SharedLogin::idle_time() { return shared_idle_time; }
@@ -100,6 +100,25 @@ std::optional<SharedLogin> SharedLogin::open(std::filesystem::path directory,
   return SharedLogin(std::move(directory), sha256_hex(context).substr(0, kSharedNameLength));
 }
 
+std::optional<SharedLogin> SharedLogin::of_group(std::filesystem::path directory,
+                                                 const std::string& credentials,
+                                                 const std::string& group) {
+  auto login = open(std::move(directory), credentials, "group " + group);
+  if (login) {
+    login->is_of_group_ = true;
+  }
+  return login;
+}
+
+void SharedLogin::point_to(const std::string& socket) const {
+  if (current_socket() != socket) {
+    std::error_code ignored;
+    const auto draft = directory_ / (name_ + '.' + random_hex(kSocketIdBytes));
+    std::filesystem::create_symlink(socket, draft, ignored);
+    std::filesystem::rename(draft, directory_ / name_, ignored);
+  }
+}
+
 std::string SharedLogin::current_socket() const {
   std::error_code ignored;
   return std::filesystem::read_symlink(directory_ / name_, ignored).filename();
@@ -108,8 +127,8 @@ std::string SharedLogin::current_socket() const {
 std::optional<SharedLogin::Master> SharedLogin::find() const {
   std::string socket = current_socket();
   const auto age = socket.empty() ? std::nullopt : age_of(directory_ / socket);
-  if (age >= kSharedLoginAgeMax) {
-    retire(socket);
+  if (age >= kReusedAgeMax && !is_of_group_) {
+    ::unlink((directory_ / name_).c_str());  // The socket stays for renewals.
     return std::nullopt;
   }
   return age ? std::optional(Master{.socket = std::move(socket), .age = *age}) : std::nullopt;
@@ -120,8 +139,8 @@ bool SharedLogin::may_start() const {
   const bool is_main_process =
       ::getpid() == 1 || variable("SYSTEMD_EXEC_PID") == std::to_string(::getpid());
   const bool is_under_lock = std::getenv("DEXLOCK_TOKEN") != nullptr;
-  return !is_main_process && !is_under_lock && masters_started < kMastersPerProcessMax &&
-         !leaves_zombies(directory_);
+  return !is_of_group_ && !is_main_process && !is_under_lock &&
+         masters_started < kMastersPerProcessMax && !leaves_zombies(directory_);
 }
 
 std::optional<std::string> SharedLogin::prepare() const {
@@ -135,8 +154,10 @@ std::optional<std::string> SharedLogin::prepare() const {
 }
 
 void SharedLogin::retire(const std::string& socket) const {
-  if (current_socket() == socket) {
-    ::unlink((directory_ / name_).c_str());
+  for (const std::string& link : {name_, socket.substr(0, kSharedNameLength)}) {
+    if (SharedLogin(directory_, link).current_socket() == socket) {
+      ::unlink((directory_ / link).c_str());
+    }
   }
   ::unlink((directory_ / socket).c_str());
 }

@@ -4,6 +4,9 @@
 // logged in. A master removes its socket when it exits, so its successor needs another ID. The
 // link's modification time says when the master was last seen to work.
 //
+// New requests find a master by its destination, during its first minute. Renewals find it at any
+// age through a second link, which is named after the group that it leads to.
+//
 // Invariants:  a master is only a shortcut, so every failure here leads to a separate login.
 // Threads:     one at a time for one object.
 #pragma once
@@ -37,8 +40,13 @@ class SharedLogin {
   [[nodiscard]] static std::optional<SharedLogin> open(std::filesystem::path directory,
                                                        const std::string& credentials,
                                                        const std::string& destination);
+  // The result only finds a master that was passed to its point_to(), and never starts one.
+  [[nodiscard]] static std::optional<SharedLogin> of_group(std::filesystem::path directory,
+                                                           const std::string& credentials,
+                                                           const std::string& group);
 
   [[nodiscard]] std::optional<Master> find() const;
+  void point_to(const std::string& socket) const;
   // Returns false if a master that this process started would be killed, or would stay a zombie.
   [[nodiscard]] bool may_start() const;
   // Returns the socket for a new master.
@@ -62,6 +70,7 @@ class SharedLogin {
 
   std::filesystem::path directory_;
   std::string name_;
+  bool is_of_group_ = false;
 };
 
 }  // namespace dexlock

@@ -1,7 +1,8 @@
 // Finds out where a new login would go, so that an open connection is reused only if it goes to the
-// same place. It runs `ssh -G` for the server and for each jump host.
+// same place. It runs `ssh -G` for the server and for each jump host. With CanonicalizeHostname,
+// that queries DNS.
 //
-// Threads: the event loop's.      Never does: log in, query DNS.
+// Threads: the event loop's.      Never does: log in.
 #pragma once
 
 #include <functional>

@@ -4,10 +4,8 @@
 // Threads: as Link.
 #include "client/backends/ssh/ssh_link.hpp"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -19,13 +17,13 @@
 #include <utility>
 
 #include "base/digest.hpp"
-#include "base/fields.hpp"
 #include "client/backends/native/conversation_link.hpp"
 #include "client/backends/native/native_session.hpp"
 #include "client/backends/ssh/files_session.hpp"
 #include "client/backends/ssh/greeting.hpp"
 #include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/backends/ssh/login_race.hpp"
+#include "client/backends/ssh/reusable_connections.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "client/backends/ssh/ssh_destination.hpp"
 #include "client/backends/ssh/ssh_handshake.hpp"
@@ -46,12 +44,14 @@ constexpr std::chrono::seconds kLastRenewal{4};
 constexpr std::size_t kUniqueBytes = 12;
 constexpr std::size_t kWriterBytes = 6;
 
-// What another call may be left with: a server that answers none of so many requests hangs. One
-// that has not greeted for so long will not, and after an hour the server's address, or the store
-// program, may be another one.
-constexpr std::size_t kExpectedMax = 16;
+// A session that has no handshake after this time is not left to the next call.
 constexpr std::chrono::seconds kUngreetedAgeMax{30};
-constexpr std::chrono::seconds kKeptAgeMax{3600};
+// A standby waits this long for a replacement in each call, and then uses its old connection.
+constexpr std::chrono::milliseconds kReplacementWait{200};
+
+std::chrono::seconds boot_seconds() {
+  return std::chrono::floor<std::chrono::seconds>(boot_time());
+}
 
 // Joins the network namespace, the values of `variables` and ssh's arguments into one text.
 std::string call_context(std::initializer_list<const char*> variables,
@@ -78,7 +78,7 @@ std::string payload(const SshLinkOptions& options, std::string unique, bool look
                         .must_exist = options.must_exist});
 }
 
-// Calls with the same key run the same command. adopt_kept() compares their destinations.
+// Calls with the same key run the same command.
 std::string pool_key(const std::vector<std::string>& argv, const SshLinkOptions& options) {
   return sha256_hex(call_context({"HOME", "PATH", "USER"}, argv) + '\0' +
                     payload(options, {}, false));
@@ -95,35 +95,10 @@ std::string ledger_name(const SshTarget& target) {
                                         std::to_string(target.port.value_or(0))}));
 }
 
-// LAST:EXPECTED,EXPECTED|SEEN
-std::string unfinished_text(const Unfinished& unfinished) {
-  return fmt::format("{}:{}|{}", unfinished.last, fmt::join(unfinished.expected, ","),
-                     unfinished.seen);
-}
-
-std::optional<Unfinished> parse_unfinished(std::string_view text) {
-  const auto bar = std::min(text.find('|'), text.size());
-  const std::string seen(text.substr(std::min(bar + 1, text.size())));
-  text = text.substr(0, bar);
-  const auto colon = std::min(text.find(':'), text.size());
-  const auto last = parse_number(text.substr(0, colon), kSmallNumberMax);
-  if (!last || colon == text.size()) {
-    return std::nullopt;
-  }
-  Unfinished unfinished{.last = static_cast<std::uint32_t>(*last), .seen = seen};
-  text.remove_prefix(colon + 1);
-  const auto parts = split_fields(text, ',', kExpectedMax);
-  if (text.empty() || !parts) {
-    return text.empty() ? std::optional(unfinished) : std::nullopt;
-  }
-  for (const std::string_view part : *parts) {
-    const auto number = parse_number(part, kSmallNumberMax);
-    if (!number) {
-      return std::nullopt;
-    }
-    unfinished.expected.push_back(static_cast<std::uint32_t>(*number));
-  }
-  return unfinished;
+// Returns an empty string unless the server is a member of a group.
+std::string group_in_handshake(const std::string& line) {
+  const auto greeting = parse_greeting_line(line);
+  return greeting && greeting->active ? std::string(greeting->active->group) : "";
 }
 
 class SshLink final : public ConversationLink {
@@ -137,9 +112,9 @@ class SshLink final : public ConversationLink {
 
   void open() override {
     close();
-    is_from_pool_ = lacks_rights_ = false;
+    lacks_rights_ = false;
+    purpose_ = handlers_.purpose ? handlers_.purpose() : ConnectionPurpose();
     opened_ = boot_time();
-    finder_.emplace(options_.target.shown);
     const auto argv = command(kConnectTimeout, {});
     if (!argv) {
       report_down(argv.error());
@@ -154,7 +129,19 @@ class SshLink final : public ConversationLink {
       connect_to({});
       return;
     }
-    take_kept();
+    reusable_ = {options_.pool, pool_key(*command(kConnectTimeout, silence_limit()), options_)};
+    if (purpose_.kind == Purpose::hold && !has_met_other_group_ &&
+        (adopt(reusable_.take_for_group(purpose_.group)) || adopt(reusable_.take_pending({})) ||
+         join_master_of_group())) {
+      is_unchecked_ = true;
+      return;
+    }
+    std::error_code ignored;
+    may_fall_back_ = purpose_.kind == Purpose::standby && !has_met_other_group_ &&
+                     !std::filesystem::is_symlink(replaced_marker(), ignored);
+    if (may_fall_back_) {
+      await_replacement();
+    }
     query_.emplace(loop_, *argv, [this](const SshDestination& found) { connect_to(found); });
     query_->start();
   }
@@ -164,7 +151,8 @@ class SshLink final : public ConversationLink {
     greeting_.clear();
     race_.reset();
     query_.reset();
-    kept_.reset();
+    timer_.cancel();
+    is_unchecked_ = may_fall_back_ = false;
   }
 
   // A login keeps the account's groups and limits, so only a new one notices that they were fixed.
@@ -208,20 +196,16 @@ class SshLink final : public ConversationLink {
   }
 
   void keep() override {
-    if (race_) {
-      race_->avoid_master();
+    // The keeper would otherwise close the old connection as idle before its replacement works.
+    if (auto old = may_fall_back_ ? reusable_.take_for_group(purpose_.group) : std::nullopt) {
+      reusable_.keep(std::move(*old), purpose_.group);
     }
-    // Otherwise, calls that are quicker than that check would never reconnect to this server.
-    if (race_ && options_.pool != nullptr) {
-      race_->leader().skip_master_check();
-    }
-    if (auto connection = kept_ ? std::move(kept_) : fit_for_others()) {
-      options_.pool->keep(key_, std::move(*connection));
-    }
-    close();
+    leave_to_keeper();
   }
 
  private:
+  using Purpose = ConnectionPurpose::Kind;
+
   // The limits never cause an error.
   [[nodiscard]] Result<std::vector<std::string>> command(std::chrono::seconds connect,
                                                          std::chrono::seconds silence) const {
@@ -273,19 +257,87 @@ class SshLink final : public ConversationLink {
            !prevents_sharing(options_.ssh_options);
   }
 
-  void connect_to(const SshDestination& destination) {
+  void set_destination(const SshDestination& destination) {
     context_->destination = destination;
     context_->shared =
         shares_login() ? SharedLogin::open(directory_, context_->credentials, destination.digest)
                        : std::nullopt;
-    if (!adopt_kept()) {
+  }
+
+  void connect_to(const SshDestination& destination) {
+    if (!adopt(reusable_.take_for_request(destination.digest, boot_seconds())) &&
+        !(may_fall_back_ && adopt(reusable_.take_pending(destination.digest)))) {
+      set_destination(destination);
       new_race().start();
     }
   }
 
+  [[nodiscard]] std::optional<SharedLogin> login_of(const std::string& group) const {
+    return shares_login() && !group.empty()
+               ? SharedLogin::of_group(directory_, context_->credentials, group)
+               : std::nullopt;
+  }
+
+  bool join_master_of_group() {
+    const auto login = login_of(purpose_.group);
+    if (!login || !login->find()) {
+      return false;
+    }
+    close();
+    context_->destination = {};
+    context_->shared = login;
+    new_race().start();
+    return true;
+  }
+
+  // This file exists while new logins lead away from the group that a standby has waited in.
+  [[nodiscard]] std::filesystem::path replaced_marker() const {
+    return directory_ / (short_digest(context_->credentials + purpose_.group) + ".replaced");
+  }
+
+  void await_replacement() {
+    timer_.expires_after(kReplacementWait);
+    timer_.async_wait(timer_guard_.only([this](const auto& error) {
+      if (!error && may_fall_back_) {
+        on_replacement_late();
+      }
+    }));
+  }
+
+  void on_replacement_late() {
+    auto old = reusable_.take_for_group(purpose_.group);
+    if (!old) {
+      await_replacement();  // Another call may have borrowed it.
+    } else if (race_ || ReusableConnections::is_recent(old->kept, boot_seconds())) {
+      leave_to_keeper();
+      is_unchecked_ = adopt(std::move(old));
+      if (!is_unchecked_) {
+        open();
+      }
+    } else {  // If `ssh -G` is always this slow, the login has to start without it.
+      reusable_.keep(std::move(*old), purpose_.group);
+      query_.reset();
+      connect_to({});
+      await_replacement();
+    }
+  }
+
+  void fall_back_or_fail(Error why) {
+    if (std::exchange(may_fall_back_, false) &&
+        (adopt(reusable_.take_for_group(purpose_.group)) || join_master_of_group())) {
+      is_unchecked_ = true;
+    } else {
+      handlers_.on_down(std::move(why));
+    }
+  }
+
   LoginRace& new_race() {
+    finder_.emplace(options_.target.shown);
+    started_ = boot_seconds();
+    before_ = {};
+    is_from_pool_ = false;
     const auto on_not_started = [this](const Result<LoginDecision>& paused) {
-      handlers_.on_down(
+      fall_back_or_fail(
           paused ? explain_login_pause(options_.target, paused->error_text,
                                        std::chrono::ceil<std::chrono::seconds>(paused->pause))
                  : paused.error());
@@ -298,58 +350,73 @@ class SshLink final : public ConversationLink {
 
   [[nodiscard]] LineProcess* process() const { return race_ ? race_->leader().process() : nullptr; }
 
-  // This cannot wait for the destination, because is_from_pool() is read right after open().
-  void take_kept() {
-    if (options_.pool != nullptr) {
-      key_ = pool_key(*command(kConnectTimeout, silence_limit()), options_);
-      if (auto kept = options_.pool->take(key_)) {
-        kept_.emplace(std::move(*kept));
-        is_from_pool_ = true;
-      }
-    }
-  }
-
-  // A connection to another destination is closed.
-  bool adopt_kept() {
-    auto kept = std::move(kept_);
-    kept_.reset();
-    const std::string& destination = context_->destination.digest;
-    if (!kept || destination.empty() || !kept->rest.starts_with(destination)) {
+  bool adopt(std::optional<ReusableConnection> connection) {
+    if (!connection) {
       return false;
     }
-    const auto before = parse_unfinished(kept->rest.substr(destination.size()));
-    if (!before || !new_race().adopt(*kept)) {
+    race_.reset();
+    set_destination({.settings = {}, .digest = connection->destination, .command = {}});
+    if (!context_->shared || !context_->shared->find()) {
+      context_->shared = login_of(purpose_.group);
+    }
+    if (!new_race().adopt(connection->kept)) {
+      race_.reset();
       return false;
     }
-    before_ = *before;
-    if (kept->greeting != kNotGreeted) {
-      later([this, line = kept->greeting] { greet(line, true); });
+    started_ = connection->started;
+    before_ = connection->unfinished;
+    is_from_pool_ = true;
+    if (connection->kept.greeting != kNotGreeted) {
+      may_fall_back_ = false;
+      greeting_ = connection->kept.greeting;
+      later([this] { greet(greeting_, true); });
     }
     return true;
   }
 
-  std::optional<KeptConnection> fit_for_others() {
-    const auto unfinished = conversation_ ? conversation_->unfinished() : Unfinished{};
+  // A login that is still under way continues there. This also closes the link.
+  void leave_to_keeper() {
+    if (race_) {
+      race_->avoid_master();
+    }
+    // Otherwise, calls that are quicker than that check would never reconnect to this server.
+    if (race_ && options_.pool != nullptr) {
+      race_->leader().skip_master_check();
+    }
+    const auto unfinished = conversation_ ? conversation_->unfinished() : before_;
+    if (auto kept = unfinished && is_fit_for_others() ? race_->leader().detach() : std::nullopt) {
+      kept->greeting = greeting_.empty() ? std::string(kNotGreeted) : greeting_;
+      reusable_.keep({std::move(*kept), context_->destination.digest, started_, *unfinished},
+                     group_in_handshake(greeting_));
+    }
+    close();
+  }
+
+  [[nodiscard]] bool is_fit_for_others() const {
     if (conversation_ ? !has_store_ && (options_.looks || options_.must_exist) : options_.looks) {
-      return std::nullopt;  // others want one to be made
+      return false;  // Other calls want a store to be created.
     }
-    if (options_.pool == nullptr || process() == nullptr || context_->destination.digest.empty() ||
-        lacks_rights_ || !unfinished || unfinished->expected.size() > kExpectedMax) {
-      return std::nullopt;
+    // If a login with long limits died in the pool, it would look healthy for minutes.
+    return options_.pool != nullptr && process() != nullptr && !lacks_rights_ &&
+           !race_->leader().has_long_limits() &&
+           (!greeting_.empty() || boot_seconds() - started_ <= kUngreetedAgeMax);
+  }
+
+  // Records for later calls which group this login leads to.
+  void note_group(const std::string& group) {
+    const std::string& socket = race_->leader().socket();
+    if (const auto login = socket.empty() ? std::nullopt : login_of(group)) {
+      login->point_to(socket);
     }
-    SshLogin& login = race_->leader();
-    if (login.has_long_limits()) {
-      return std::nullopt;  // If it died in the pool, it would look healthy for minutes.
+    if (purpose_.kind != Purpose::standby || is_unchecked_ || directory_.empty()) {
+      return;
     }
-    if (login.age() > (conversation_ ? kKeptAgeMax : kUngreetedAgeMax)) {
-      return std::nullopt;
+    std::error_code ignored;
+    if (group == purpose_.group) {
+      std::filesystem::remove(replaced_marker(), ignored);
+    } else {
+      std::filesystem::create_symlink("replaced", replaced_marker(), ignored);
     }
-    auto connection = login.detach();
-    if (connection) {
-      connection->rest = context_->destination.digest + unfinished_text(*unfinished);
-      connection->greeting = conversation_ ? greeting_ : std::string(kNotGreeted);
-    }
-    return connection;
   }
 
   void on_line(std::string_view line) {
@@ -377,6 +444,9 @@ class SshLink final : public ConversationLink {
 
   void greet(std::string line, bool kept = false) {
     race_->decide();
+    may_fall_back_ = false;
+    const std::string group = group_in_handshake(line);
+    note_group(group);
     const auto parsed = parse_greeting_line(line);
     if (!parsed) {
       on_failure(trouble(parsed.error()));
@@ -397,7 +467,13 @@ class SshLink final : public ConversationLink {
       conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}),
                                           greeting.queue);
     }
-    if (kept && greeting.active) {
+    if (is_unchecked_ && group != purpose_.group) {
+      has_met_other_group_ = true;
+      later([this] {
+        leave_to_keeper();
+        open();
+      });
+    } else if (kept && greeting.active) {
       doubt(greeting);
     } else {
       handlers_.on_greeting(ssh_handshake(greeting));
@@ -469,18 +545,24 @@ class SshLink final : public ConversationLink {
       race_->leader().note_failure();
     }
     if (conversation_ || !race_->leader().is_session()) {
-      handlers_.on_down(std::move(why));
+      fall_back_or_fail(std::move(why));
       return;
     }
     race_.reset();
     context_->shared.reset();
-    finder_.emplace(options_.target.shown);
     new_race().start();
   }
 
   SshLinkOptions options_;
   bool is_from_pool_ = false;
-  std::string key_;  // of the pool
+  ConnectionPurpose purpose_;
+  ReusableConnections reusable_;
+  bool is_unchecked_ = false;  // The connection was chosen without regard to age and destination.
+  bool has_met_other_group_ = false;  // Such a connection has not led to the expected group.
+  bool may_fall_back_ = false;        // A standby is waiting for its replacement connection.
+  boost::asio::steady_timer timer_{loop_};
+  Alive timer_guard_;
+  std::chrono::seconds started_{};  // See ReusableConnection.
   std::chrono::nanoseconds opened_{};
   std::string greeting_;
   bool lacks_rights_ = false;
@@ -488,8 +570,7 @@ class SshLink final : public ConversationLink {
   Unfinished before_;
   std::optional<GreetingFinder> finder_;
   std::optional<LoginContext> context_;
-  std::filesystem::path directory_;     // This has the ledger and the sockets of shared logins.
-  std::optional<KeptConnection> kept_;  // This stays unused until the destination is known.
+  std::filesystem::path directory_;  // This has the ledger and the sockets of shared logins.
   std::optional<SshDestinationQuery> query_;
   std::optional<LoginRace> race_;
 };

@@ -83,6 +83,8 @@ class SshLogin {
   [[nodiscard]] LineProcess* process() const { return process_.get(); }
   [[nodiscard]] bool has_output() const { return has_output_; }
   [[nodiscard]] bool is_session() const { return role_ == Role::session; }
+  // Returns the socket of the shared login that this attempt uses, or an empty string.
+  [[nodiscard]] const std::string& socket() const { return socket_; }
   // Returns the age of the login, which is older than this attempt if it is shared.
   [[nodiscard]] std::chrono::seconds age() const;
   // Returns true if ssh would wait for minutes before it noticed that the server is gone.

@@ -1,6 +1,7 @@
 #include "client/backends/ssh/ssh_settings.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <ranges>
 #include <utility>
 
@@ -53,15 +54,21 @@ bool SshSettings::depends_on_caller() const {
     if (text == "none" || text == "SSH_AUTH_SOCK") {
       return false;
     }
-    const auto is_relative = [](const auto& path) {
-      return std::string_view(path.begin(), path.end()).find_first_of("/~%") != 0;
+    // This is the default of an ssh without built-in FIDO support.
+    if (name == "securitykeyprovider" && text == "$SSH_SK_PROVIDER") {
+      return std::getenv("SSH_SK_PROVIDER") != nullptr;
+    }
+    // Any argument of this command may be a path, unless it is an option without a value.
+    const bool is_command = name == "knownhostscommand";
+    const auto is_relative = [is_command](const auto& part) {
+      const std::string_view word(part.begin(), part.end());
+      return word.find_first_of(is_command && !word.contains('=') ? "/~%-" : "/~%") != 0;
     };
-    const bool has_paths =
-        name.ends_with("file") || name == "identityagent" || name == "revokedhostkeys";
-    return text.contains('$') || text.contains("./") || name == "knownhostscommand" ||
-           (has_paths &&
-            std::ranges::any_of(std::views::split(text, name.ends_with("hostsfile") ? ' ' : '\n'),
-                                is_relative));
+    const bool has_paths = is_command || name.ends_with("file") || name == "identityagent" ||
+                           name == "revokedhostkeys";
+    const char separator = is_command || name.ends_with("hostsfile") ? ' ' : '\n';
+    return text.contains('$') || text.contains("./") ||
+           (has_paths && std::ranges::any_of(std::views::split(text, separator), is_relative));
   });
 }
 

@@ -1,5 +1,6 @@
 #include "client/backends/ssh/keeper/keeper.hpp"
 
+#include <fnmatch.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/fields.hpp"
 #include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/backends/ssh/keeper/keeper_place.hpp"
 #include "client/backends/ssh/keeper/login_report.hpp"
@@ -143,13 +145,21 @@ class Keeper {
     return same;
   }
 
-  bool give_out(const Caller& caller, const std::string& key) {
-    const auto at = std::ranges::find_if(
-        kept_, [&](const Kept& kept) { return kept.key == key && !has_ended(kept); });
-    if (at == kept_.end()) {
-      return send_message(caller.socket.get(), "none " + key);
+  bool give_out(const Caller& caller, const std::string& wanted) {
+    const std::string pattern = wanted.substr(0, wanted.find(' '));
+    const auto since = parse_number(wanted.substr(wanted.find(' ') + 1), kSmallNumberMax);
+    auto at = kept_.end();
+    for (auto kept = kept_.begin(); kept != kept_.end(); ++kept) {
+      const auto earliest = at == kept_.end() ? since.value_or(0) : at->connection.since + 1;
+      if (kept->connection.since >= earliest &&
+          ::fnmatch(pattern.c_str(), kept->key.c_str(), 0) == 0 && !has_ended(*kept)) {
+        at = kept;
+      }
     }
-    if (!send_kept(caller.socket.get(), "kept", key, at->connection)) {
+    if (at == kept_.end()) {
+      return send_message(caller.socket.get(), "none " + pattern);
+    }
+    if (!send_kept(caller.socket.get(), "kept", at->key, at->connection)) {
       return false;
     }
     at->connection.process.reset();  // not this one's to end any more

@@ -2,13 +2,14 @@
 //
 //   command                            keeper
 //   dex-lock-keeper 1 VERSION          dex-lock-keeper 1 VERSION
-//   take KEY                           kept KEY SINCE REST GREETING  and four descriptors, or none
-//   KEY keep KEY SINCE REST GREETING       (nothing) four descriptors come with it
+//   take PATTERN [EARLIEST_SINCE]      kept KEY SINCE REST GREETING  and four descriptors,
+//                                      or: none PATTERN
+//   keep KEY SINCE REST GREETING       (nothing) four descriptors come with it
 //
 // The descriptors are the connection: what ssh reads, what it writes, its stderr, its process. A
-// fifth descriptor takes the report of a login that is still under way. The
-// rest is text of the command that the keeper does not look into: SINCE is when the connection was
-// made, REST what is still to be said on it, GREETING what the server said first, to the end.
+// fifth descriptor takes the report of a login that is still under way. SINCE is when the
+// connection was made. The keeper does not interpret REST, which is the state of the session, or
+// GREETING, which is the server's handshake and extends to the end of the packet.
 //
 // Threads: any.      Never does: wait, raise SIGPIPE, pass descriptors to children.
 #pragma once

@@ -127,17 +127,27 @@ SshSettings settings_with(std::initializer_list<std::string_view> lines) {
   return settings;
 }
 
-TEST(SshSettingsTest, RelativePathsVariablesAndHostKeyCommandsDependOnTheCaller) {
-  for (const char* line : {"identityfile key", "identityagent agent", "revokedhostkeys revoked",
-                           "userknownhostsfile /a b", "identityfile /${KEY}",
-                           "pkcs11provider ./a.so", "knownhostscommand /bin/keys"}) {
+TEST(SshSettingsTest, RelativePathsAndVariablesDependOnTheCaller) {
+  for (const char* line :
+       {"identityfile key", "identityagent agent", "revokedhostkeys revoked",
+        "userknownhostsfile /a b", "identityfile /${KEY}", "pkcs11provider ./a.so",
+        "knownhostscommand /bin/cat hosts", "knownhostscommand /bin/keys --from=hosts"}) {
     EXPECT_TRUE(settings_with({"hostname a", line}).depends_on_caller()) << line;
   }
   for (const char* line :
        {"identityfile /my key", "identityfile %d/key", "identityfile none",
-        "identityagent SSH_AUTH_SOCK", "userknownhostsfile /a ~/b", "knownhostscommand none"}) {
+        "identityagent SSH_AUTH_SOCK", "userknownhostsfile /a ~/b", "knownhostscommand none",
+        "knownhostscommand /usr/bin/sss_ssh_knownhosts %H"}) {
     EXPECT_FALSE(settings_with({"hostname a", line}).depends_on_caller()) << line;
   }
+}
+
+TEST(SshSettingsTest, TheDefaultSecurityKeyProviderCountsOnlyIfItsVariableIsSet) {
+  const auto settings = settings_with({"securitykeyprovider $SSH_SK_PROVIDER"});
+  ::setenv("SSH_SK_PROVIDER", "./a.so", 1);
+  EXPECT_TRUE(settings.depends_on_caller());
+  ::unsetenv("SSH_SK_PROVIDER");
+  EXPECT_FALSE(settings.depends_on_caller());
 }
 
 TEST(SshSettingsTest, AnAddressMustNotChangeTheKey) {

@@ -1,0 +1,120 @@
+# Renewals, new requests and standbys differ in which connections of earlier commands they use.
+bats_require_minimum_version 1.5.0
+
+# The wrapper sends new logins to another port without changing the output of `ssh -G`, as DNS would.
+setup() {
+  load ../../lib/ssh_locks.bash
+  locks_setup
+  needs_linux "the keeper"
+  cd "$BATS_TEST_TMPDIR" || return
+  write_conf "$DEXLOCK_CONF" s1
+  sed -i 's/^s[0-9]/*/' "$SSHD_DIR/known_hosts"
+  init-lock x
+  mkdir bin
+  cat >bin/ssh <<END
+#!/bin/sh
+echo "\$*" >>"$PWD/starts"
+case " \$* " in
+  *" -G "*) step=query ;;
+  *" ProxyCommand=false "*) step=session ;;
+  *) step=login ;;
+esac
+while [ -e "$PWD/hang.\$step" ]; do sleep 0.1; done
+[ ! -e "$PWD/fail.\$step" ] || exit 255
+[ \$step != login ] || set -- -p "\$(cat "$PWD/port")" "\$@"
+exec $(command -v ssh) "\$@"
+END
+  chmod +x bin/ssh
+  PATH=$PWD/bin:$PATH
+  move_to 1
+  export DEXLOCK_KEEPER_IDLE=600
+}
+
+teardown() {
+  rm -f "$BATS_TEST_TMPDIR"/hang.*
+  locks_teardown
+}
+
+move_to() {
+  cp "$SSHD_DIR/$1/port" port
+}
+
+lock() {
+  get-lock "$@" 600 0 20
+}
+
+age_connections() {
+  wait_for 60 "$BATS_TEST_DIRNAME/../../lib/age-connections"
+}
+
+add_standby() {
+  lock x
+  run -1 lock --owner standby x
+  age_connections
+}
+
+standby_is_refused() {
+  run lock --owner standby x
+  [ "$status" -eq 78 ]
+}
+
+@test "after a minute, new requests go to the new server, while a hold keeps its connection" {
+  lock x
+  age_connections
+  move_to 2
+  run -78 lock y
+  run -125 within 60 dex-lock run job -- true
+  rm starts
+  lock x
+  release-lock x
+  [ ! -e starts ]
+  run -78 lock x
+}
+
+@test "a renewal behind a ProxyCommand starts no ssh" {
+  printf 'Host s1\n  ProxyCommand busybox nc %%h %%p\n' >>"$SSHD_DIR/ssh_config"
+  lock x
+  age_connections
+  rm starts
+  lock x
+  release-lock x
+  [ ! -e starts ]
+}
+
+@test "a release without the keeper uses an old shared login during a DNS outage" {
+  lock x
+  age_connections
+  touch fail.login
+  run -1 lock y
+  touch hang.query
+  DEXLOCK_TOKEN=1 release-lock x # A command under a lock does not use the keeper.
+}
+
+@test "a standby takes over while new logins fail or hang" {
+  add_standby
+  touch fail.login
+  run -1 lock --verbose --owner standby x
+  [[ $output == *"held by"* ]]
+  touch hang.query hang.login
+  release-lock x
+  lock --owner standby x
+}
+
+@test "a standby leaves its old connection for good once a slow replacement works" {
+  add_standby
+  move_to 2
+  touch hang.login
+  run -1 lock --owner standby x
+  rm hang.login
+  wait_for 120 standby_is_refused
+  release-lock x
+  touch fail.login fail.session
+  run ! lock --owner standby x
+}
+
+@test "a standby replaces its connection even if ssh -G is always too slow" {
+  add_standby
+  move_to 2
+  touch hang.query
+  wait_for 120 standby_is_refused
+}
