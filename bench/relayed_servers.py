@@ -1,4 +1,4 @@
-"""Starts lock servers behind relays, for bench/cold and bench/keeper."""
+"""Starts lock servers behind relays, for bench/cold, bench/keeper and bench/plain-ssh."""
 
 import contextlib
 import os
