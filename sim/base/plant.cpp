@@ -217,6 +217,8 @@ constexpr std::array kPlantedErrors{
                  "S3: a write without a reply is sent again"},
     PlantedError{Plant::shell_lease_from_reply, "shell-lease-from-reply",
                  "a shell client counts its lease from the gateway's reply"},
+    PlantedError{Plant::shell_lease_from_repeat, "shell-lease-from-repeat",
+                 "a shell client counts its lease from its latest try, whichever try has replied"},
     PlantedError{Plant::transfer_acquires, "transfer-acquires",
                  "a transfer acquires the lock if the hold is not listed"},
     PlantedError{Plant::hold_id_reused, "hold-id-reused",

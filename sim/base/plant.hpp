@@ -141,6 +141,7 @@ enum class Plant : std::uint32_t {
   s3_write_resent,
   // These are bugs of shell clients and gateways.
   shell_lease_from_reply,
+  shell_lease_from_repeat,
   transfer_acquires,
   hold_id_reused,
   later_holds_abandoned,

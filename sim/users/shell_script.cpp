@@ -99,12 +99,17 @@ bool ShellScript::renew(Process& process) {
   for (std::size_t attempt = 1; process.alive() && lease_left() > step_; ++attempt) {
     const Kind kind = std::exchange(file_.next, Kind::transfer);
     file_.hold.generation += kind == Kind::transfer ? 1 : 0;
-    const auto reply = call(process, request_for(kind), (lease_left() - step_ / 2) / 2);
+    const Nanoseconds limit = lease_left() - step_ / 2;
+    const auto reply = call(process, request_for(kind), may_repeat() ? limit : limit / 2);
     if (reply && reply->kind != GatewayReply::Kind::lost && lease_left().count() > 0) {
       sim_.counts.add(kind == Kind::transfer ? Seen::hold_transfers : Seen::gateway_renewals);
-      return is_raised(*reply) && report_held(*reply);
+      const bool is_held = is_raised(*reply) && report_held(*reply);
+      if (was_repeated_ && kind == Kind::renew && renews()) {
+        file_.next = Kind::transfer;
+      }
+      return is_held;
     }
-    if (reply) {
+    if (reply && !(was_repeated_ && kind == Kind::transfer)) {
       break;
     }
     if (attempt % gateways_.size() == 0) {
@@ -211,12 +216,20 @@ std::optional<GatewayReply> ShellScript::call(Process& process, GatewayCall requ
       waiting->deliver([] {});
     }
   };
-  request.limit = std::chrono::ceil<std::chrono::milliseconds>(limit * 3 / 4);
-  send_gateway_call(*gateways_.front(), request, on_reply);
-  bool is_late = false;
-  Timer timer(process, [&is_late] { is_late = true; });
-  timer.set(process.steady_now() + limit);
-  process.run_until([&] { return is_late || reply_.has_value(); });
+  was_repeated_ = false;
+  while (true) {
+    request.limit = std::chrono::ceil<std::chrono::milliseconds>(limit * 3 / 4);
+    send_gateway_call(*gateways_.front(), request, on_reply);
+    const Nanoseconds share = may_repeat() && limit > std::chrono::seconds(2) ? limit / 2 : limit;
+    await_reply(process, share);
+    limit -= share;
+    if (!process.alive() || reply_ || limit.count() == 0) {
+      break;
+    }
+    note("repeats its request");
+    was_repeated_ = true;
+    sent_ = sim_.planted(Plant::shell_lease_from_repeat) ? host_.now() : sent_;
+  }
   if (!process.survives_output()) {
     return std::nullopt;
   }
@@ -227,6 +240,19 @@ std::optional<GatewayReply> ShellScript::call(Process& process, GatewayCall requ
   reply_ ? check_error(reply_->error()) : note("gets no reply");
   std::ranges::rotate(gateways_, gateways_.begin() + 1);
   return std::nullopt;
+}
+
+// The other injected bugs need frequent transfers, so their client repeats nothing, like 0.7.0.
+bool ShellScript::may_repeat() const {
+  return renews() && gateways_.size() == 1 &&
+         (sim_.planted(Plant::none) || sim_.planted(Plant::shell_lease_from_repeat));
+}
+
+void ShellScript::await_reply(Process& process, Nanoseconds limit) {
+  bool is_late = false;
+  Timer timer(process, [&is_late] { is_late = true; });
+  timer.set(process.steady_now() + limit);
+  process.run_until([&] { return is_late || reply_.has_value(); });
 }
 
 Nanoseconds ShellScript::lease_left() const {

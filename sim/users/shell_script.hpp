@@ -50,6 +50,8 @@ class ShellScript final : public User {
 
   // Calls the first gateway. If that fails, the next one becomes the first.
   std::optional<GatewayReply> call(Process& process, GatewayCall request, Nanoseconds limit);
+  void await_reply(Process& process, Nanoseconds limit);
+  [[nodiscard]] bool may_repeat() const;
   [[nodiscard]] GatewayCall request_for(Kind kind) const;
   void plan_next_call(bool has_succeeded);
   [[nodiscard]] bool renews() const {
@@ -68,6 +70,7 @@ class ShellScript final : public User {
   std::optional<Result<GatewayReply>> reply_;
   Nanoseconds next_call_{};
   Nanoseconds hold_until_{};
+  bool was_repeated_ = false;
   bool releases_ = false;
   bool served_ = false;
 };

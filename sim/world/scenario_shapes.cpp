@@ -499,6 +499,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::s3_no_probe:
     case Plant::s3_write_resent:
     case Plant::shell_lease_from_reply:
+    case Plant::shell_lease_from_repeat:
     case Plant::transfer_acquires:
     case Plant::hold_id_reused:
     case Plant::later_holds_abandoned:

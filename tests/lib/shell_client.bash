@@ -55,6 +55,10 @@ get() {
   client get-lock --print-token -- "${1-x}" "${CLIENT_TIMEOUT:-600}" 0 60
 }
 
+shift_clock() { # SECONDS
+  write_script date <<<"exec /bin/date -d '$1 seconds' \"\$@\""
+}
+
 is_taken() {
   run -1 get-lock --owner rival x 300
   release-lock --owner rival x

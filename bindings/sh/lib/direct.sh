@@ -185,7 +185,7 @@ choose_request() {
 
 # Sets $outcome to written, read, connected or failed, and in the last case also $code and $text.
 read_answer() {
-  outcome=failed code=1 text=''
+  outcome=failed code=1 text='' used_socket=''
   while read -r line; do
     # shellcheck disable=SC2086
     set -- $line '' '' '' '' '' '' '' '' ''
@@ -217,6 +217,7 @@ read_answer() {
         text="its store replied: ${line#1 }"
         return
         ;;
+      dex-lock-socket:*) used_socket=${used_socket:-$2} ;;
       dex-lock-short:*) note_short_offer ;;
       dex-lock-ended:*) return ;;
       dex-lock-locate:* | 0:ok:* | :::) ;;
@@ -259,6 +260,7 @@ send_request() {
 record_answer() {
   waits=''
   read_answer
+  case $outcome in read | written) keep_login "$address" ;; esac
   [ "$outcome" != failed ] || { read_clock && note "$cache/error.$entry" "$code $now ${text:-the connection ended without a reply}"; }
   [ "$outcome" = failed ] || [ ! -f "$cache/error.$entry" ] || rm -f -- "$cache/error.$entry"
   # If a round has asked this server twice, the first line counts. The first request may succeed after the second has failed.
@@ -269,7 +271,6 @@ record_answer() {
   [ -z "$waits" ] || wait_until_ripe
 }
 
-is_recent() { [ "$1" -le "$now" ] && [ $((now - $1)) -lt "$2" ]; }
 is_marked() { [ -s "$cache/slow.$entry" ] && read -r rest <"$cache/slow.$entry" && is_recent "$rest" "$login_limit"; }
 is_slow() { is_marked && ! is_recent "$rest" 2; }
 read_error() { [ -s "$cache/error.$entry" ] && read -r code failed_at text <"$cache/error.$entry"; }
@@ -282,7 +283,7 @@ start_request() {
   choose_request "$1"
   case $unreadable in *" $index "*) return ;; esac
   if [ "$program:$round" != init-lock:1 ]; then
-    ! read_error || [ "$code" -ne 77 ] || ! is_recent "$failed_at" "$refusal_pause" || return 0
+    ! read_error || [ "$code" -ne 77 ] || ! is_recent "$failed_at" "$refusal_pause" || has_own_login "$address" || return 0
     [ -n "$needs_all" ] || ! is_slow || { [ -n "$written" ] && is_own && [ "$1" != renew ]; } || return 0
   fi
   [ -z "$written" ] || echo >"$scratch/wrote"
@@ -370,7 +371,10 @@ await_answer() {
 } 2>/dev/null
 
 reconnect() {
-  leave_shared_connection
+  [ -n "$is_shared" ] || return 0
+  leave_logins
+  plan_retry
+  needs_login=1
   [ -z "$bypass" ] || echo >"$scratch/bypass"
 }
 
@@ -378,7 +382,7 @@ reconnect() {
 # since the old ones may be dead. They may also be only slow, so their replies still count.
 widen_round() {
   if [ "$ticks" -ge "$repeat_after" ]; then
-    repeat_after=$((repeat_after * 2 + 1)) needs_all=1
+    repeat_after=$((repeat_after * 2 + 1)) needs_all=1 needs_login=1
     reconnect
     start_requests "$1" unanswered
   elif [ -z "$needs_all" ] && [ "$ticks" -gt $((limit / 15)) ]; then
@@ -401,6 +405,8 @@ ask_all() {
     [ "$ticks" -lt $((login_limit - 2)) ] || deadline=$now
   done
   [ "$pending" -eq 0 ] || for_each_server mark_slow
+  # The owner's logins are now those that have answered. If new ones have failed, the old ones get another try.
+  if has_majority read || ! has_majority connect; then needs_login=''; fi
   ! has_majority "$1" || return 0
   if [ -n "$has_failed" ] || ! has_majority connect; then needs_all=1; fi
   has_majority connect || reconnect
@@ -691,15 +697,24 @@ run_ssh() {
     read -r call <"$output.in" || fail_to_write "$scratch"
     serve_call "$call" "$1"
   ) &
-  worker=$!
+  tries=" $calls:$! "
   await_ssh "$1" </dev/null >/dev/null 2>&1
+  stop_ssh
   [ ! -s "$output.sent" ] || read -r sent <"$output.sent"
   [ ! -f "$scratch/bypass" ] || bypass=1
+}
+
+leave_logins() {
+  unvisited=$servers index=0
+  while [ -n "$unvisited" ]; do
+    server=${unvisited%%"$newline"*} unvisited=${unvisited#*"$newline"} index=$((index + 1))
+    split_server && retire_login "$address"
+  done
 }
 
 explain_failure() {
   may_have_acted=''
   [ ! -f "$scratch/wrote" ] || may_have_acted=1
   [ "$code" != late ] || sleep 0 2>/dev/null || code=78 text='cannot wait for the servers; check that the sleep command works'
-  case $code in 64 | 7[478]) ;; late) leave_shared_connection && retry='' code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
+  case $code in 64 | 7[478]) ;; late) plan_retry && retry='' code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
 }

@@ -13,7 +13,7 @@ setup() {
 }
 
 teardown() {
-  rm -f "$PLACE/bin/date" # bats reads the time too.
+  rm -f "$PLACE"/bin/{date,sleep} # bats uses these too.
   hash -r
   place_teardown
 }
@@ -23,10 +23,6 @@ deliver() { # GATEWAY CALL
   rm -f "$GATEWAYS"/s?/down
   grep -qx "call $2" "$GATEWAYS/$1/delayed"
   "$BATS_TEST_DIRNAME/../../lib/direct-gateway" "$1" gateway <"$GATEWAYS/$1/delayed"
-}
-
-shift_clock() { # SECONDS
-  write_script date <<<"exec /bin/date -d '$1 seconds' \"\$@\""
 }
 
 has_ended() {
@@ -70,7 +66,7 @@ has_ended() {
 }
 
 # bats test_tags=timed,long
-@test "the only gateway may use more than half of the remaining lease if its last reply was slow" {
+@test "the only gateway may use more than half of the remaining lease" {
   echo s1 >"$CLIENT/conf/gateways"
   echo 8 >"$GATEWAYS/s1/slow"
   for _ in 1 2 3; do
@@ -89,6 +85,43 @@ has_ended() {
   eventually test -s "$GATEWAYS/s1/hang"
   rm "$GATEWAYS/s1/hang"
   [ "$(status_of renewal)" -eq 0 ]
+}
+
+# script_tries FIRST SECOND runs these commands for the next two tries, with the function `gateway`. The client's timers run fast
+# from the creation of the file `hurry` until the second try starts.
+script_tries() {
+  echo s1 >"$CLIENT/conf/gateways"
+  rm -rf try1 try2 hurry
+  CLIENT_ENV+=(DEXLOCK_SSH=scripted)
+  write_script sleep <<<'until [ -e hurry ] && [ ! -e "$(echo client/saved-state/*/*/lock.x=*/2.in)" ]; do /bin/sleep 0.05; done'
+  write_script scripted <<END
+[ "\$1" != -V ] || exit 0
+gateway() { "$BATS_TEST_DIRNAME/../../lib/direct-gateway" s1 gateway; }
+if mkdir try1 2>/dev/null; then $1; elif mkdir try2 2>/dev/null; then $2; else gateway; fi
+END
+}
+
+@test "a repeated renewal takes either reply, counts from its first try, and is followed by a transfer" {
+  export CLIENT_TIMEOUT=6000
+  token=$(get)
+  script_tries 'touch hurry; until [ -d try2 ]; do /bin/sleep 0.05; done; gateway' 'exec /bin/sleep 300'
+  [ "$(get)" -eq "$token" ]
+  [ "$(get)" -eq $((token + 1)) ]
+  [ "$(get)" -eq $((token + 1)) ]
+  script_tries 'touch hurry; exec /bin/sleep 300' gateway
+  write_script date <<<'[ ! -e hurry ] || set -- -d "1000 seconds" "$@"; exec /bin/date "$@"'
+  [ "$(get)" -eq $((token + 1)) ]
+  shift_clock 6000
+  run -1 get
+  [[ $output == *'ran out before this call'* ]]
+}
+
+@test "a repeated transfer that finds its own first try does not lose the lock" {
+  export CLIENT_TIMEOUT=6000
+  echo s2 >"$CLIENT/conf/gateways"
+  token=$(get)
+  script_tries 'gateway >/dev/null; touch hurry; exec /bin/sleep 300' gateway
+  [ "$(get)" -eq $((token + 2)) ]
 }
 
 @test "every shell reads files with a byte order mark, carriage returns, comments and quotes" {

@@ -13,6 +13,8 @@ setup() {
 }
 
 teardown() {
+  rm -f "$PLACE/bin/date" # bats reads the time too.
+  hash -r
   [ -z "${stopped-}" ] || kill -KILL "${stopped[@]}" || true
   sshd_teardown
   place_teardown
@@ -111,6 +113,101 @@ has_waiter() {
     done
     [ "$(grep -c '^Accepted publickey' "$SSHD_DIR/2/log")" -gt "$logins" ] || { echo "reused: $route" && false; }
   done
+}
+
+# use_one_server gateway|direct makes s1 record the connection of each request.
+use_one_server() {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  if [ "$1" = direct ]; then echo none >"$CLIENT/conf/gateways" && echo s1 >"$CLIENT/conf/lock_servers"; fi
+  echo "echo; [ \"\$SSH_ORIGINAL_COMMAND\" = true ] || echo \"\$SSH_CONNECTION\" >$PLACE/used" >>"$SSHD_DIR/1/profile"
+}
+
+# uses CONNECTION STATUS COMMAND...
+uses() {
+  run "-$2" "${@:3}"
+  [ "$(<used)" = "$1" ]
+}
+
+standby() {
+  client get-lock --owner standby x 600 0 60
+}
+
+standby_has_left() { # CONNECTION
+  ! standby && [ "$(<used)" != "$1" ]
+}
+
+check_connection_rule() {
+  get x
+  old=$(<used)
+  shift_clock 30
+  uses "$old" 1 standby
+  shift_clock 60
+  uses "$old" 1 standby
+  eventually standby_has_left "$old"
+  new=$(<used)
+  uses "$new" 0 get y
+  # New logins now fail, as during an outage of DNS.
+  : >"$SSHD_DIR/client_key.pub"
+  uses "$old" 0 get x
+  shift_clock 90
+  uses "$new" 1 standby
+  shift_clock 120
+  uses "$old" 0 client release-lock x
+  uses "$new" 0 standby
+  run -77 get z
+  uses "$new" 0 get y
+}
+
+@test "only holders and standbys use a gateway's connection after its first minute" {
+  use_one_server gateway
+  check_connection_rule
+}
+
+@test "only holders and standbys use a direct connection after its first minute" {
+  use_one_server direct
+  check_connection_rule
+}
+
+has_one_socket() {
+  [ "$(find "$short_state" -type s | wc -l)" -eq 1 ]
+}
+
+@test "a hold behind a proxy has a connection of its own, which a later login closes" {
+  use_one_server gateway
+  echo "-o 'ProxyCommand busybox nc %h %p'" >>"$CLIENT/conf/sshopt"
+  get
+  old=$(<used)
+  uses "$old" 0 get
+  uses "$old" 0 client release-lock x
+  get
+  [ "$(<used)" != "$old" ]
+  eventually has_one_socket
+}
+
+@test "after a gateway's own error, new requests log in again, and a holder can return to its connection" {
+  use_one_server gateway
+  echo "! rm $PLACE/full 2>/dev/null || { echo 'dex-lock: cannot write' >&2; exit 74; }" >>"$SSHD_DIR/1/profile"
+  get
+  old=$(<used)
+  touch full
+  uses "$old" 74 get y
+  get y
+  [ "$(<used)" != "$old" ]
+  : >"$SSHD_DIR/client_key.pub"
+  touch full
+  uses "$old" 0 get
+}
+
+@test "ssh forwards nothing, and stock settings do not prevent sharing" {
+  use_one_server gateway
+  printf '%s\n' 'Host *' 'ForwardAgent yes' 'ForwardX11 yes' "LocalForward $PLACE/near $PLACE/far" \
+    'KnownHostsCommand /bin/true %H' 'SecurityKeyProvider $SSH_SK_PROVIDER' >>"$SSHD_DIR/ssh_config"
+  write_script recorded <<<'case $* in *gateway?) ssh -G "$@" >settings ;; esac; exec ssh "$@"'
+  CLIENT_ENV+=(DEXLOCK_SSH=recorded)
+  get
+  uses "$(<used)" 0 get y
+  [ "$(grep -E '^(forwardagent|forwardx11|localforward) ' settings | sort | xargs)" = 'forwardagent no forwardx11 no' ]
 }
 
 @test "a process that a login script leaves behind does not delay a call" {
