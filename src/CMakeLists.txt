@@ -23,7 +23,7 @@ function(embed_text folder file function header)
   add_custom_target(dexlock_${function} DEPENDS ${made})
   add_dependencies(dexlock_${folder} dexlock_${function})
 endfunction()
-foreach(script store tools locate systems inspect create group prune)
+foreach(script store tools locate systems inspect create tickets group prune)
   embed_text(client backends/ssh/shell/${script}.sh ${script}_program backends/ssh/shell/store_text.hpp)
 endforeach()
 

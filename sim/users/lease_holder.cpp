@@ -15,7 +15,12 @@ void LeaseHolder::request(LeaseRequest asked) {
   note_request();
   sim_.checkers.lock(asked.names.front()).idle.on_asks(number_, sim_.now());
 
-  const LeaseSource source = process_->lease_source();
+  LeaseSource source = process_->lease_source();
+  if (!takes_turns()) {
+    auto context = std::make_shared<LeaseContext>(*source.context);
+    context->takes_turns = false;
+    source.context = std::move(context);
+  }
   LeaseOptions& options = asked.options;
   options.name = asked.names.front();
   options.timeout = terms_.lease;
@@ -59,6 +64,9 @@ void LeaseHolder::request(LeaseRequest asked) {
     source.start_acquire_any(std::move(options), asked.names, withdrawal_.get_token(), done);
   }
 }
+
+// Clients that take turns rarely compete for a ballot, which would hide some injected bugs.
+bool LeaseHolder::takes_turns() const { return sim_.plant == Plant::none; }
 
 void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
   is_requesting_ = false;

@@ -67,6 +67,8 @@ class LeaseHolder : public User {
   std::string who_;  // This is how the record describes the latest request.
 
  private:
+  // Returns false for a user that ignores the tickets of plain SSH servers.
+  [[nodiscard]] virtual bool takes_turns() const;
   Tokens believed() const override;
   void on_killed() final;
   void on_outcome(Result<LeasePointer> outcome);

@@ -47,6 +47,8 @@ class PackageHost : public LeaseHolder {
   [[nodiscard]] std::string state_text() const override;
 
  private:
+  [[nodiscard]] bool takes_turns() const override { return false; }
+
   struct Guard {
     GuardMachine machine;
     Nanoseconds wake_at{};                          // This is a boot time.

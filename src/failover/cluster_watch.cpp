@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/api/async_calls.hpp"
 #include "client/api/availability_verdict.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/lease.hpp"
@@ -142,6 +143,7 @@ void ClusterWatch::acquire_report() {
                        .timeout = kReportTimeout,
                        .command = "failover " + package_,
                        .wait = kReportWait};
+  ignore_turns_on_plain_servers();
   auto lease = Lease::acquire(options);
   if (!lease && lease.error().code == Errc::no_quorum) {
     if (auto client = Client::connect()) {

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "base/try.hpp"
+#include "client/api/async_calls.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
@@ -23,6 +24,7 @@ Result<std::unique_ptr<Lease>> lock_for_change(const std::string& name,
       !measured && std::chrono::steady_clock::now() - began >= kUsualChangeTime) {
     return std::unexpected(measured.error());
   }
+  ignore_turns_on_plain_servers();
   return Lease::acquire({.name = name,
                          .timeout = timeout_for_servers(kControlTimeout),
                          .command = command,

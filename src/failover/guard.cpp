@@ -154,6 +154,7 @@ class Guard {
     options.timeout = action.settings.timeout;
     options.stop_timeout = action.settings.stop_timeout;
     options.fifo = true;
+    ignore_turns_on_plain_servers();
     options.on_wait = [post = executor(), this](const Waiting& waiting) {
       post([this, why = waiting.why] { machine_.on_waiting(why); });
     };

@@ -24,6 +24,10 @@ namespace dexlock {
 
 using ResultHandler = std::function<void(Result<void>)>;
 
+// From now on, the default client neither posts nor honors tickets in a group with a plain SSH
+// server. Failover has its own order, and a dead standby must not delay a takeover.
+void ignore_turns_on_plain_servers();
+
 void async_acquire_all(LeaseOptions options, const std::vector<std::string>& also,
                        Executor executor, Lease::Acquired done, std::stop_token stop);
 void async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,

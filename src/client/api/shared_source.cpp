@@ -10,6 +10,7 @@
 #include "base/byte_set.hpp"
 #include "base/fields.hpp"
 #include "base/try.hpp"
+#include "client/api/async_calls.hpp"
 #include "client/api/client_state.hpp"
 #include "client/api/library_warnings.hpp"
 #include "client/api/scheduled_jobs.hpp"
@@ -36,6 +37,7 @@ struct LatestContext {
   Clock::time_point read_at GUARDED_BY(mutex);
   std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
   std::string command GUARDED_BY(mutex);
+  bool takes_turns GUARDED_BY(mutex) = true;
 };
 
 // Returns the settings that select the locks. A program may change them between two locks.
@@ -84,6 +86,7 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
                                                 who_text(who_here(::getpid(), "")), nullptr);
   const MutexLock lock(latest.mutex);
   context->command = latest.command;
+  context->takes_turns = latest.takes_turns;
   context->first_uses = latest.surroundings == present
                             ? latest.context->first_uses
                             : std::make_shared<std::atomic<std::size_t>>();
@@ -97,6 +100,14 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
 constexpr milliseconds kLongest{kSmallNumberMax};
 
 }  // namespace
+
+void ignore_turns_on_plain_servers() {
+  auto& latest = of_this_process<LatestContext>();
+  const MutexLock lock(latest.mutex);
+  if (std::exchange(latest.takes_turns, false)) {
+    latest.read_at -= kReadAgain;
+  }
+}
 
 void set_process_command(std::string command) {
   auto& latest = of_this_process<LatestContext>();

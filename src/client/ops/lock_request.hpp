@@ -27,7 +27,8 @@ struct LeaseContext {
   std::string who;  // This is who_text() without a command.
   // This count outlives the context and the connections.
   std::shared_ptr<std::atomic<std::size_t>> first_uses;
-  std::string command{};  // Only `dex-lock run` has a command_fingerprint().
+  std::string command{};    // Only `dex-lock run` has a command_fingerprint().
+  bool takes_turns = true;  // See ignore_turns_on_plain_servers().
 };
 
 struct LeasePreparation {

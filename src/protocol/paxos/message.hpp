@@ -30,10 +30,11 @@ enum class Intent {
 struct Prepare {
   Ballot ballot;
   Intent intent = Intent::plain;
-  Claim claim;                // who asks, for Intent::acquire
-  FencingToken victim;        // for Intent::evict and force
-  std::uint32_t beat = 0;     // for Intent::evict: the highest heartbeat observed
-  std::vector<BootId> boots;  // for Intent::evict: the volatile tables observed
+  Claim claim;                 // who asks, for Intent::acquire
+  FencingToken victim;         // for Intent::evict and force
+  std::uint32_t beat = 0;      // for Intent::evict: the highest heartbeat observed
+  std::vector<BootId> boots;   // for Intent::evict: the volatile tables observed
+  bool lists_tickets = false;  // See State::lists_tickets.
 };
 
 // Phase 2, with the sticky promise for the proposer's next ballot on top.
@@ -45,6 +46,7 @@ struct Accept {
   // In a group of one, this is the ballot of the record that Prepare returned. It is empty if the
   // request uses a sticky promise. It is not sent, and only SingleAcceptor reads it.
   std::optional<Ballot> basis = {};
+  bool lists_tickets = false;  // See State::lists_tickets.
   friend bool operator==(const Accept&, const Accept&) = default;
 };
 
@@ -54,7 +56,8 @@ struct Accept {
 struct Fast {
   Ticket asker;  // who, and for what; its number: how many grants there were by the one it had last
   OpId op;
-  bool others_wait = false;  // A server sets this for the waiters that it keeps in memory.
+  bool others_wait = false;    // A server sets this for the waiters that it keeps in memory.
+  bool lists_tickets = false;  // See State::lists_tickets.
   friend bool operator==(const Fast&, const Fast&) = default;
 };
 
@@ -112,6 +115,9 @@ struct State {
   Ballot accepted;
   bool open = true;
   bool copied = false;  // loaded from an earlier epoch: not a vote
+  // A plain-file store lists its tickets only for a request that sets the flag of this name, or
+  // Read::long_queue. Other stores always list them, so neither flag of this name is sent.
+  bool lists_tickets = true;
   Value value;
   Beats beats;
   BootId boot;

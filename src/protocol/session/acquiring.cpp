@@ -50,6 +50,20 @@ GrantChange eviction_change(const EvictionBasis& basis, const Record& observed,
   };
 }
 
+// Lets `grant` see the live waiters ahead of a client that polls in turn. A promise from a
+// plain-file store may list no tickets, so those of the latest listing count too.
+GrantChange behind_earlier_waiters(GrantChange grant, const PlaceInLine& place) {
+  return [grant = std::move(grant), known = place.others(), own = place.repeat()](
+             const Record& base, const AcquireSpec& spec, std::vector<Ticket> ahead) {
+    ahead.insert(ahead.end(), known.begin(), known.end());
+    std::erase_if(ahead, [&](const Ticket& other) {
+      return other.claim.client == spec.claim.client || base.find(other.claim.client) != nullptr ||
+             (own && !senior(other, own->ticket));
+    });
+    return grant(base, spec, merge_tickets(std::move(ahead)));
+  };
+}
+
 NextStep give_up(SessionStep& step, Event reason) {
   step.output.events.push_back(std::move(reason));
   return BeginReleasing{};
@@ -121,7 +135,7 @@ NextStep Acquiring::attempt(SessionStep& step, Attempts& attempts, const Contend
   if (std::exchange(retries_, false) && !must_yield(contender, step.now)) {
     return propose_grant(step.now, attempts, contender, history);
   }
-  attempts.read(step, Read{});
+  waiter_.read(step, attempts, contender);
   return Stay{};
 }
 
@@ -148,10 +162,13 @@ bool Acquiring::request_last_try(Instant now, Attempts& attempts, const Contende
 
 bool Acquiring::takes_turn(const Contender& contender) const {
   return !waiter_.is_in_last_try() &&
-         (waiter_.is_queued(contender) || contender.place().has_ticket());
+         (waiter_.keeps_ticket(contender) || contender.place().has_ticket());
 }
 
 TicketWatch Acquiring::live_waiters(const Contender& contender, Instant now) const {
+  if (contender.polls_in_turn()) {
+    return {};  // Every waiter counts as silent, so none of them is handed the lock.
+  }
   TicketWatch watch = waiter_.stall().watch();
   watch.add(known_at_start_);
   if (const auto number = contender.place().arrived_after();
@@ -181,6 +198,16 @@ bool Acquiring::must_yield(const Contender& contender, Instant now) const {
          heirs(record, {first, contender.place().asker()}).size() == 1;
 }
 
+bool Acquiring::is_out_of_turn(Instant now, Attempts& attempts, const Contender& contender) {
+  if (!contender.polls_in_turn() || !takes_turn(contender) || contender.rank() == 0 ||
+      contender.is_listed()) {
+    return false;
+  }
+  const Change change = grant_operation(now, attempts, contender, acquire_in_turn)
+                            .change(contender.view().record(), {});
+  return !change.next && change.declined == Declined::held;
+}
+
 // The operation grants the lock to this client, or to live waiters that are ahead of it.
 Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Contender& contender,
                                      GrantChange grant) {
@@ -193,6 +220,11 @@ Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Cont
   }
   grant = with_live_handovers(std::move(grant), live_waiters(contender, now),
                               !takes_turn(contender), insists_);
+  DepartedWaiters departed = contender.place().departed(now);
+  if (contender.polls_in_turn()) {
+    departed.queues = true;
+    grant = behind_earlier_waiters(std::move(grant), contender.place());
+  }
   if (const ReservationWatch& watch = contender.view().reservations(); !watch.empty()) {
     grant = after_lapsed_reservations(std::move(grant), watch, now);
   }
@@ -206,8 +238,7 @@ Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Cont
                    .job = setup.job,
                    .reservation_key = setup.reservation_key,
                    .now = contender.wall_time()};
-  auto change = [spec = std::move(spec), grant = std::move(grant),
-                 departed = contender.place().departed(now),
+  auto change = [spec = std::move(spec), grant = std::move(grant), departed = std::move(departed),
                  known = setup.known_token](const Record& base, const auto& queue) {
     // Servers that lack a token which this host has seen were rolled back, and could repeat it.
     return make_token(spec.epoch, base.count) < known
@@ -304,6 +335,9 @@ NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& co
   if (waiter_.probes()) {
     return on_probed(step, attempts, contender, history);
   }
+  if (waiter_.read_tickets(step, attempts, contender)) {
+    return Stay{};
+  }
   waiter_.observe(contender, step.now);
   const Record& record = contender.view().record();
   if (waiter_.is_last_try_due()) {
@@ -321,7 +355,7 @@ NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& co
   if (waiter_.wait_for_turn(step, attempts, contender, history)) {
     return Stay{};
   }
-  if (must_yield(contender, step.now)) {
+  if (must_yield(contender, step.now) || is_out_of_turn(step.now, attempts, contender)) {
     return report_busy(step, attempts, contender, history, record);
   }
   return propose_grant(step.now, attempts, contender, history);
@@ -491,7 +525,7 @@ NextStep Acquiring::on_busy(SessionStep& step, Attempts& attempts, Contender& co
 NextStep Acquiring::report_busy(SessionStep& step, Attempts& attempts, Contender& contender,
                                 GrantHistory& history, const Record& record) {
   if (waiter_.is_last_try_due()) {  // This outcome belongs to an earlier attempt.
-    attempts.read(step, Read{});
+    waiter_.read(step, attempts, contender);
     return Stay{};
   }
   waiter_.observe(contender, step.now);

@@ -56,6 +56,8 @@ class Acquiring {
   [[nodiscard]] TicketWatch live_waiters(const Contender& contender, Instant now) const;
   // Returns true if the lock is free, but a waiter that may be dead has to take it first.
   [[nodiscard]] bool must_yield(const Contender& contender, Instant now) const;
+  // Returns true if the client polls in turn, and the known tickets would make its proposal fail.
+  [[nodiscard]] bool is_out_of_turn(Instant now, Attempts& attempts, const Contender& contender);
   [[nodiscard]] Operation grant_operation(Instant now, Attempts& attempts,
                                           const Contender& contender, GrantChange grant);
   [[nodiscard]] NextStep propose_grant(Instant now, Attempts& attempts, const Contender& contender,

@@ -28,11 +28,13 @@ class Contender {
   [[nodiscard]] const PlaceInLine& place() const { return place_; }
   [[nodiscard]] PlaceInLine& place() { return place_; }
   [[nodiscard]] WallTime wall_time() const { return wall_time_; }
+  // Returns true if tickets decide the order, but each waiter has to take the lock itself.
+  [[nodiscard]] bool polls_in_turn() const { return setup_.takes_turns && !setup_.queues; }
 
   void set_wall_time(WallTime now) { wall_time_ = now; }
   void set_waiting_max(std::optional<std::size_t> limit) { setup_.waiting_max = limit; }
   void set_holders_max(std::size_t limit) { setup_.holders_max = limit; }
-  // Returns the removal of this client's ticket, if it has one.
+  // Returns the removal of this client's ticket, if it has one that it no longer needs.
   [[nodiscard]] std::optional<Post> disable_queue();
   // Returns this client's ticket for the new servers, if it has one.
   [[nodiscard]] std::optional<Post> follow(std::size_t servers, Epoch epoch, Instant now);

@@ -203,7 +203,9 @@ NextStep Holding::on_progress(SessionStep& step, Attempts& attempts, const Conte
     step.report(Renewed{beat.start});
     // A client without saved state cannot tell that a waiter is dead, and would count it against
     // its limit on the queue. The holder has watched the queue for long enough.
-    remove_expired_tickets(step, attempts, contender.place());
+    if (contender.setup().queues) {
+      remove_expired_tickets(step, attempts, contender.place());
+    }
   } else if (progress == Renewals::Progress::failed) {
     step.report(NoQuorum{});
   } else if (progress == Renewals::Progress::blocked && !attempts.is_busy() &&

@@ -11,9 +11,7 @@ namespace {
 // Refresh numbers follow the clock like heartbeat numbers.
 constexpr Nanoseconds kRefreshUnit = std::chrono::milliseconds(100);
 
-// Tickets are renewed four times in the lease that an inherited lock has at first, and given up
-// when that has been missed for twice its length.
-Nanoseconds refresh_period(const Terms& terms) { return Nanoseconds(terms.claim) / 4; }
+// A ticket expires if it has not been refreshed for this long.
 std::chrono::milliseconds ticket_life(const Terms& terms) { return 2 * terms.claim; }
 
 // One that tries once renews its ticket with each try, and is given up when it has missed two.
@@ -68,9 +66,15 @@ PlaceInLine::PlaceInLine(const SessionSetup& setup)
              .proposer = setup.proposer,
              .who = setup.who},
       queues_(setup.queues),
+      takes_turns_(setup.takes_turns),
       step_(setup.step),
       majority_(majority(setup.servers)),
       queue_(setup.servers, setup.claim.client) {}
+
+// The lease of a handover counts from a refresh. Without handovers, fewer refreshes are enough.
+Nanoseconds PlaceInLine::refresh_period(const Terms& terms) const {
+  return Nanoseconds(terms.claim) / (queues_ ? 4 : 2);
+}
 
 void PlaceInLine::take(std::uint32_t number, std::uint32_t refresh) {
   ticket_ = asker_;
@@ -179,6 +183,9 @@ void PlaceInLine::forget_ticket() {
 std::optional<Post> PlaceInLine::disable() {
   queues_ = false;
   step_ = {};
+  if (takes_turns_) {
+    return std::nullopt;
+  }
   queue_ = QueueView(2 * majority_, asker_.claim.client);
   return drop_ticket();
 }
@@ -247,7 +254,7 @@ std::optional<Post> PlaceInLine::leave() {
 }
 
 void PlaceInLine::saw(std::size_t server, const State& state, const LockView& known, Instant now) {
-  if (queues_) {
+  if ((queues_ || takes_turns_) && state.lists_tickets) {
     note_successors(state, known);
     queue_.saw(server, state.tickets, now, state.queue);
     if (distrusted_) {

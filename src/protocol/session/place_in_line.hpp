@@ -66,7 +66,7 @@ class PlaceInLine {
   // queue, and back to its own place afterwards. Returns the ticket if it has moved.
   [[nodiscard]] std::optional<Post> bypass_kept_out(const Record& record, WallTime wall_time,
                                                     Instant now);
-  // The servers keep no queue after all. Returns the removal of the ticket, if there is one.
+  // The servers keep no queue after all. Returns the removal of the ticket, if it is now useless.
   [[nodiscard]] std::optional<Post> disable();
   // A waiter looks at least as often as its ticket has to be renewed.
   [[nodiscard]] Nanoseconds longest_pause(Nanoseconds poll_max) const;
@@ -112,6 +112,7 @@ class PlaceInLine {
   void set_claim(std::chrono::milliseconds claim) { asker_.terms.claim = claim; }
 
  private:
+  [[nodiscard]] Nanoseconds refresh_period(const Terms& terms) const;
   void take(std::uint32_t number, std::uint32_t refresh);
   [[nodiscard]] std::optional<Post> renew(Instant now);
   [[nodiscard]] bool is_head_kept_out(const Record& record, WallTime wall_time) const;
@@ -120,6 +121,7 @@ class PlaceInLine {
 
   Ticket asker_;
   bool queues_;
+  bool takes_turns_;
   Nanoseconds step_;
 
   std::optional<Ticket> ticket_;

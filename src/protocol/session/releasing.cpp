@@ -43,8 +43,8 @@ bool is_passed_over(const Contender& contender) {
 std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
                                                  const GrantHistory& history, const Record& base) {
   std::vector<Ticket> waiting = contender.place().others();
-  if (waiting.empty()) {
-    return waiting;
+  if (waiting.empty() || !contender.setup().queues) {
+    return std::vector<Ticket>();
   }
   if (contender.place().distrusted()) {
     return std::nullopt;

@@ -48,9 +48,10 @@ class Releasing {
                                     const Contender& contender, GrantHistory& history,
                                     const Outcome& outcome);
 
-  // Returns true if the client's ticket may still get it the lock.
+  // Returns true if the client's ticket may still get it the lock. That is possible in a mixed
+  // group too, where a holder may not have reached the plain-file store.
   [[nodiscard]] bool is_leaving_queue(const Contender& contender) const {
-    return contender.setup().queues && removal_;
+    return (contender.setup().queues || contender.polls_in_turn()) && removal_;
   }
   // The place stays in the saved state, so that a later call can remove the ticket if this one
   // fails.

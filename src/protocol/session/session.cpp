@@ -24,6 +24,15 @@ auto match(Variant& variant, Handlers... handlers) {
   invariant_failed("the current phase has started this attempt", __FILE__, __LINE__);
 }
 
+template <class Message>
+void ask_for_tickets_with(std::vector<Send>& sends) {
+  for (Send& send : sends) {
+    if (auto* message = std::get_if<Message>(&send.request)) {
+      message->lists_tickets = true;
+    }
+  }
+}
+
 }  // namespace
 
 Session::Session(SessionSetup setup)
@@ -343,6 +352,14 @@ void Session::begin_attempt(SessionStep& step) {
 }
 
 void Session::dispatch(SessionStep& step, const AttemptProgress& progress) {
+  // The listing of a release keeps the next request on that connection from passing the waiters.
+  if (contender_.polls_in_turn() && std::holds_alternative<phases::Releasing>(phase_)) {
+    ask_for_tickets_with<Accept>(step.output.sends);
+  } else if (contender_.polls_in_turn() && std::holds_alternative<phases::Acquiring>(phase_) &&
+             !contender_.place().has_ticket()) {
+    ask_for_tickets_with<Fast>(step.output.sends);
+    ask_for_tickets_with<Prepare>(step.output.sends);
+  }
   if (progress.sent) {
     on_value_sent(step, *progress.sent);
   }

@@ -33,6 +33,9 @@ struct SessionSetup {
   // Waits in line with a ticket, and hands over to who is next. Requires servers whose every answer
   // is durable: an inherited lock counts as held once a majority shows it.
   bool queues = false;
+  // Without `queues`, the client still posts a ticket while it waits, and leaves a free lock to
+  // earlier waiters. It neither makes nor uses a handover.
+  bool takes_turns = false;
   // Makes sure that a holder which did not give the lock up works no more before it works itself,
   // and then says so: mark_fenced().
   bool fences = false;

@@ -69,24 +69,51 @@ void Waiter::post(SessionStep& step, Attempts& attempts, const Contender& conten
 }
 
 void Waiter::sweep(SessionStep& step, Attempts& attempts, const Contender& contender) const {
-  if (!is_queued(contender) || is_far_back(contender) || contender.rank() < kSweepers) {
+  if (contender.polls_in_turn() && !lists_) {
+    return;
+  }
+  if (!keeps_ticket(contender) || is_far_back(contender) || contender.rank() < kSweepers) {
     remove_expired_tickets(step, attempts, contender.place());
   }
 }
 
+bool Waiter::is_listing_due(const Contender& contender, Instant now) const {
+  return contender.polls_in_turn() && (is_last_try_due() || turns_.is_listing_due(contender, now));
+}
+
+void Waiter::read(SessionStep& step, Attempts& attempts, const Contender& contender) {
+  lists_ = is_listing_due(contender, step.now);
+  attempts.read(step, Read{.long_queue = lists_});
+}
+
+bool Waiter::read_tickets(SessionStep& step, Attempts& attempts, const Contender& contender) {
+  if (lists_) {
+    turns_.on_listed(contender, step.now);
+  } else if (is_listing_due(contender, step.now)) {
+    read(step, attempts, contender);
+    return true;
+  }
+  return false;
+}
+
 void Waiter::observe(const Contender& contender, Instant now) {
-  if (is_queued(contender)) {
+  if (keeps_ticket(contender)) {
+    turns_.observe(contender, now);
     stall_.observe(contender, now);
   }
 }
 
 // A live sleeper among these tickets posts its own again, with the same number, at its next poll.
 bool Waiter::pass_dead_waiters(SessionStep& step, Attempts& attempts, const Contender& contender) {
+  if (contender.polls_in_turn() && !lists_) {
+    return false;
+  }
   const std::vector<Ticket> dead = stall_.take_dead_tickets(contender, step.now);
   for (const Ticket& ticket : dead) {
     const Post removal{.ticket = ticket, .remove = true};
     &ticket == &dead.back() ? attempts.read(step, removal) : send_removal(step, attempts, removal);
   }
+  lists_ = lists_ && dead.empty();
   return !dead.empty();
 }
 
@@ -118,7 +145,7 @@ void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& 
       seems_over_limit(contender) || (is_far_back(contender) && place.lacks_position());
   const bool counts_again =
       needs_position || (contender.setup().waiting_max && !place.has_ticket());
-  if (is_queued(contender)) {
+  if (keeps_ticket(contender)) {
     // The reply to a post has the ticket's position.
     const auto refresh = place.keep_ticket(step.now);
     post(step, attempts, contender, history, refresh || !needs_position ? refresh : place.repeat());
@@ -154,6 +181,9 @@ Nanoseconds Waiter::poll_interval(const Contender& contender, const Record& reco
   Nanoseconds wait = setup.poll_max;
   for (const Holder& holder : record.holders) {
     wait = std::min(wait, poll_period(holder.terms));
+  }
+  if (contender.polls_in_turn()) {
+    wait = turns_.interval(contender, wait);
   }
   wait *= static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll);
   return contender.place().longest_pause(std::max(wait, setup.poll_min));
@@ -220,7 +250,7 @@ void Waiter::on_notification(Instant now, Attempts& attempts, const Contender& c
 
 void Waiter::on_connected(SessionStep& step, Attempts& attempts, const Contender& contender,
                           std::size_t server) const {
-  if (const auto ticket = is_queued(contender) ? contender.place().repeat() : std::nullopt) {
+  if (const auto ticket = keeps_ticket(contender) ? contender.place().repeat() : std::nullopt) {
     attempts.send_to(step, server, *ticket);
   }
   if (!sleeps_) {
@@ -230,6 +260,7 @@ void Waiter::on_connected(SessionStep& step, Attempts& attempts, const Contender
 
 void Waiter::follow() {
   stall_ = {};
+  turns_ = {};
   free_since_.reset();
   sleeps_ = false;
 }

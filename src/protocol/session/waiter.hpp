@@ -11,6 +11,7 @@
 #include "protocol/session/contender.hpp"
 #include "protocol/session/grant_history.hpp"
 #include "protocol/session/queue_stall.hpp"
+#include "protocol/session/turn_polling.hpp"
 
 namespace dexlock {
 
@@ -36,6 +37,9 @@ class Waiter {
   [[nodiscard]] bool is_queued(const Contender& contender) const {
     return waits() && contender.setup().queues;
   }
+  [[nodiscard]] bool keeps_ticket(const Contender& contender) const {
+    return is_queued(contender) || (waits() && contender.polls_in_turn());
+  }
   // Returns true if the client is behind the head of the queue, so it cannot be handed the lock.
   [[nodiscard]] bool is_far_back(const Contender& contender) const;
   // Returns nothing if the client is not far back, or if any server lists it as a holder.
@@ -51,6 +55,11 @@ class Waiter {
             GrantHistory& history, const std::optional<Post>& ticket);
   // Removes expired tickets if that is this client's job.
   void sweep(SessionStep& step, Attempts& attempts, const Contender& contender) const;
+
+  // Reads the lock. On plain-file stores, it also lists the tickets if that is due.
+  void read(SessionStep& step, Attempts& attempts, const Contender& contender);
+  // Call this after each read. Returns true if it has to read again to list the tickets.
+  bool read_tickets(SessionStep& step, Attempts& attempts, const Contender& contender);
 
   // Call this whenever a majority has just answered.
   void observe(const Contender& contender, Instant now);
@@ -87,6 +96,7 @@ class Waiter {
   void follow();
 
  private:
+  [[nodiscard]] bool is_listing_due(const Contender& contender, Instant now) const;
   [[nodiscard]] bool seems_over_limit(const Contender& contender) const;
   [[nodiscard]] Nanoseconds poll_interval(const Contender& contender, const Record& record) const;
   [[nodiscard]] Nanoseconds time_to_turn(Instant now, const Attempts& attempts,
@@ -96,6 +106,8 @@ class Waiter {
   std::optional<Instant> free_since_;  // The lock has been available, but other waiters come first.
   bool sleeps_ = false;                // The client is far back, and waits for a notification.
   std::optional<Poll> last_post_;
+  TurnPolling turns_;
+  bool lists_ = false;  // The latest read asked plain-file stores for their tickets.
   QueueStall stall_;
   std::optional<Instant> last_try_stall_;  // The last try was requested during this stall.
   bool is_in_last_try_ = false;

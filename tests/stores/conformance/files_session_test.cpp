@@ -2,6 +2,7 @@
 #include "client/backends/ssh/files_session.hpp"
 
 #include <algorithm>
+#include <fstream>
 
 #include "protocol/record/lock_name.hpp"
 #include "stores/conformance/acceptor_homes.hpp"
@@ -98,6 +99,54 @@ class FilesSessionEpochs : public ::testing::Test {
               .addresses = {"ann@one:22", "two"},
               .before = {"ann@one:22", "three, the old one"}};
 };
+
+class FilesSessionTickets : public FilesSessionEpochs {
+ protected:
+  FilesSessionTickets() { ask(Accept{.ballot = ballot(1), .value = held_by("c", 1)}); }
+
+  static Ticket ticket(std::uint32_t number) {
+    const std::chrono::seconds time(6);
+    return {.number = number,
+            .claim = {.client = ClientId{"w" + std::to_string(number)}},
+            .terms = {.lease = time, .claim = time},
+            .ttl = time};
+  }
+  Answer ask(const Request& request) {
+    return servers_[0].request(in(old_, servers_[0]), "k", request);
+  }
+  std::vector<Ticket> listed() { return ask(Read{.long_queue = true}).state.tickets; }
+  [[nodiscard]] fs::path file(const std::string& name) const {
+    return scratch_.path() / "a" / where_text(in(old_, servers_[0])) / "k" / name;
+  }
+};
+
+TEST_F(FilesSessionTickets, TheListingOfAReleaseStopsOnlyAFastVoteThatHonorsTickets) {
+  ask(Post{.ticket = ticket(1)});
+  EXPECT_FALSE(ask(Read{}).state.lists_tickets);
+  ask(Accept{.ballot = ballot(2),
+             .value = Record{.count = 1, .op = {"op"}},
+             .open = true,
+             .lists_tickets = true});
+  EXPECT_EQ(ask(Fast{.asker = ticket(2), .op = {"a"}, .lists_tickets = true}).verdict,
+            Verdict::low);
+  EXPECT_EQ(ask(Fast{.asker = ticket(3), .op = {"b"}}).verdict, Verdict::accepted);
+}
+
+TEST_F(FilesSessionTickets, ARefusedTicketIsNotAFault) {
+  for (std::uint32_t number = 1; number <= 65; ++number) {
+    ask(Post{.ticket = ticket(number)});
+  }
+  EXPECT_EQ(listed().size(), 64U);
+}
+
+TEST_F(FilesSessionTickets, AListingSkipsDamagedTicketsAndRemovesOldOnes) {
+  std::ofstream(file("t.w1")) << ticket_text(ticket(1)) << '\n';
+  std::ofstream(file("t.w2")) << ticket_text(ticket(2)) << '\n';
+  std::ofstream(file("t.w3")) << "damaged\n";
+  fs::last_write_time(file("t.w1"), fs::file_time_type::clock::now() - std::chrono::hours(1));
+  EXPECT_EQ(listed(), std::vector{ticket(2)});
+  EXPECT_FALSE(fs::exists(file("t.w1")));
+}
 
 TEST_F(FilesSessionEpochs, CarriesAllLocksOverAndNothingElse) {
   const std::vector<std::string> names{"a/B", "held", std::string(200, 'X')};

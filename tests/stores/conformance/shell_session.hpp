@@ -79,6 +79,7 @@ class ShellSession {
     if (how.taught) {
       payload.replace(0, payload.find('\n') + 1, group_program());
       payload.insert(0, inspect_program());
+      payload.insert(0, tickets_program());
       payload.insert(0, create_program());
       payload.insert(0, std::to_string(payload.size()) + "\n");
     }

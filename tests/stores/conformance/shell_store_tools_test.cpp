@@ -86,7 +86,8 @@ class ShellStoreTools : public ShellStore {
     const auto expect = [&](const std::string& request, const std::string& pattern) {
       EXPECT_THAT(lines(*store, request), MatchesRegex(pattern)) << request.substr(0, 80);
     };
-    for (const auto lesson : {create_lesson, inspect_lesson, group_lesson, prune_lesson}) {
+    for (const auto lesson :
+         {create_lesson, inspect_lesson, tickets_lesson, group_lesson, prune_lesson}) {
       expect(lesson(), "ok");
     }
     expect("N", "ok");

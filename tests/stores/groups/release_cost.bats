@@ -53,7 +53,7 @@ has_stored_the_outcome() {
   has_stored_the_outcome
 }
 
-@test "a plain SSH server receives one request, and syncs the new record and its directory" {
+@test "a plain SSH server receives one write behind a listing of the waiters, and syncs the new record and its directory" {
   sshd_setup 1
   write_conf "$PLACE/conf" s1
   export DEXLOCK_CONF=$PLACE/conf
@@ -68,6 +68,6 @@ END
   export DEXLOCK_SSH=$PLACE/bin/logging-ssh
   dex-lock run job -- true
   failing_run ': >calls'
-  [ "$(cut -d' ' -f2 calls | xargs)" = 'C sync sync' ]
+  [ "$(cut -d' ' -f2 calls | xargs)" = 'L C sync sync' ]
   has_stored_the_outcome
 }

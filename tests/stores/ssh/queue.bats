@@ -1,4 +1,4 @@
-# SSH servers keep a queue if dex-lock is installed on all of them.
+# SSH servers keep a queue if dex-lock is installed on all of them. On plain files, waiters only take turns.
 bats_require_minimum_version 1.5.0
 
 setup() {
@@ -35,6 +35,17 @@ install_on() {
   release-lock x
   wait "${WAITERS[@]}"
   [ -e ran ]
+}
+
+@test "on plain files, a waiter is shown, and removes its ticket when it gets the lock" {
+  get-lock x 600 0 20
+  DEXLOCK_STATE=$PWD/host.waiter dex-lock run x -- touch ran 3>&- 4>&- &
+  WAITERS+=($!)
+  wait_for 180 eval 'dex-lock show x | grep -qw touch'
+  wait_for 180 eval 'dex-lock list --json | grep -qw touch'
+  release-lock x
+  wait "${WAITERS[@]}"
+  wait_for 60 eval 'dex-lock show --patience 60 --json x | grep -q "waiters.: *\[\]"'
 }
 
 @test "on plain files, only a wait recovers a dead holder's permit while another holder is alive" {

@@ -65,16 +65,14 @@ class FilesSession final : public Conversation {
 
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
+    if (std::holds_alternative<Post>(request)) {
+      post(place_of(where, name), request, std::move(handler));
+      return;
+    }
     const std::string id = where_text(where) + '|' + name;
     Lock& lock = locks_[id];
     if (!lock.acceptor) {
-      lock.acceptor.emplace(ShellAcceptor::Place{.where = where,
-                                                 .name = name,
-                                                 .key = key_file_name(name),
-                                                 .boot = boot_in(where.epoch),
-                                                 .writer = options_.writer,
-                                                 .server = options_.server,
-                                                 .writes = evicted_writes_});
+      lock.acceptor.emplace(place_of(where, name));
       recall(where, name, *lock.acceptor);
     }
     if (name != kSuccessorKey) {
@@ -83,7 +81,7 @@ class FilesSession final : public Conversation {
     lock.only_read = lock.only_read && std::holds_alternative<Read>(request);
     lock.waiting.push_back({request, std::move(handler)});
     if (lock.waiting.size() == 1) {
-      advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
+      start_next(id, lock);
     }
   }
 
@@ -236,11 +234,50 @@ class FilesSession final : public Conversation {
                             : options_.boot;
   }
 
+  [[nodiscard]] ShellAcceptor::Place place_of(const Where& where, const std::string& name) const {
+    return {.where = where,
+            .name = name,
+            .key = key_file_name(name),
+            .boot = boot_in(where.epoch),
+            .writer = options_.writer,
+            .server = options_.server,
+            .writes = evicted_writes_};
+  }
+
+  // A post and the read for its answer are sent immediately. Otherwise, the removal of each dead
+  // waiter would delay the lock's next request by two round trips.
+  void post(const ShellAcceptor::Place& place, const Request& request, Link::ReplyHandler handler) {
+    const auto acceptor = std::make_shared<ShellAcceptor>(place);
+    const auto output = std::make_shared<ShellAcceptor::Output>(acceptor->start(request));
+    const auto on_result = [acceptor, output](std::string_view result) {
+      if (!output->reply) {
+        *output = acceptor->on_result(result);
+      }
+    };
+    teach(tickets_lesson);
+    send(output->line.value_or(""), on_result);
+    send("G " + where_text(place.where) + ' ' + place.key,
+         [on_result, output, handler = std::move(handler)](std::string_view result) {
+           on_result(result);
+           handler(std::move(output->reply).value_or(Fault{}));
+         });
+  }
+
+  // The request follows the listing without waiting for it, so a listing costs no round trip.
+  void start_next(const std::string& id, Lock& lock) {
+    const Request& request = lock.waiting.front().request;
+    ShellAcceptor::Output output = lock.acceptor->start(request);
+    if (output.line && asks_for_tickets(request)) {
+      teach(tickets_lesson);
+      send("L " + where_text(lock.acceptor->where()) + ' ' + lock.acceptor->key(),
+           [this, id](std::string_view result) { locks_.at(id).acceptor->on_tickets(result); });
+    }
+    advance(id, lock, std::move(output));
+  }
+
   void advance(const std::string& id, Lock& lock, ShellAcceptor::Output output) {
     if (output.line) {
-      if (output.line->starts_with("T ")) {
-        teach();
-      } else if (output.line->starts_with("C ")) {
+      if (output.line->starts_with("C ")) {
         teach(create_lesson);
       }
       send(*output.line, [this, id](std::string_view result) {
@@ -257,7 +294,7 @@ class FilesSession final : public Conversation {
     const bool is_unused = lock.only_read || (accept != nullptr && accept->value->is_free());
     lock.waiting.pop_front();
     if (!lock.waiting.empty()) {
-      advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
+      start_next(id, lock);
     } else if (is_unused && locks_.size() > kLocksCachedMax) {
       evicted_writes_ = std::max(evicted_writes_, lock.acceptor->writes());
       locks_.erase(id);

@@ -110,6 +110,31 @@ bool fails_checksum(std::string_view result) {
 
 }  // namespace
 
+bool asks_for_tickets(const Request& request) {
+  const auto* read = std::get_if<Read>(&request);
+  const auto* fast = std::get_if<Fast>(&request);
+  const auto* prepare = std::get_if<Prepare>(&request);
+  const auto* accept = std::get_if<Accept>(&request);
+  return (read != nullptr && read->long_queue) || (fast != nullptr && fast->lists_tickets) ||
+         (prepare != nullptr && prepare->lists_tickets) ||
+         (accept != nullptr && accept->lists_tickets);
+}
+
+// Tickets affect only the order, so a damaged one is skipped, and an error is an empty list.
+void ShellAcceptor::on_tickets(std::string_view result) {
+  tickets_.clear();
+  const auto entries = result.starts_with("= ")
+                           ? split_fields(result.substr(2), ' ', kTicketsPerReplyMax)
+                           : std::nullopt;
+  for (std::string_view entry : entries.value_or(Fields())) {
+    const ClientId owner{take_until(entry, ':')};
+    if (auto ticket = parse_ticket(entry); ticket && ticket->claim.client == owner) {
+      tickets_.push_back(std::move(*ticket));
+    }
+  }
+  std::ranges::sort(tickets_, senior);
+}
+
 ShellAcceptor::Output ShellAcceptor::start(const Request& request) {
   INVARIANT(asked_ == Asked::nothing);
   request_ = request;
@@ -130,6 +155,9 @@ ShellAcceptor::Output ShellAcceptor::start(const Request& request) {
 ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
   INVARIANT(known_.has_value());
   Known next = *known_;
+  if (auto* fast = std::get_if<Fast>(&*request_); fast != nullptr && fast->lists_tickets) {
+    fast->others_wait = !tickets_.empty();
+  }
   const Step step = apply(next.durable, next.soft, place_.boot, *request_, floor_);
   verdict_ = step.verdict;
   if (step.durable_changed) {
@@ -161,7 +189,8 @@ ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
 }
 
 std::optional<std::string> ShellAcceptor::seen() const {
-  if (!known_ || known_->pointer.starts_with('-')) {
+  // If there are waiters, the next process has to read before it votes, so that it sees them.
+  if (!known_ || known_->pointer.starts_with('-') || !tickets_.empty()) {
     return std::nullopt;
   }
   return place_.name + '|' + known_->pointer + '|' + durable_text(known_->durable) +
@@ -180,6 +209,11 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   const Asked asked = std::exchange(asked_, Asked::nothing);
   if (asked == Asked::nothing) {
     return {};
+  }
+  // A store that has no room for a ticket can still vote.
+  if (asked == Asked::post && result.starts_with("! write") &&
+      !result.contains("Permission denied")) {
+    return ask(Asked::get, "G " + place_.key);
   }
   if (result.starts_with("! ")) {
     return on_trouble(result.substr(2));
@@ -287,8 +321,12 @@ ShellAcceptor::Output ShellAcceptor::ask(Asked asked, std::string line) {
 }
 
 ShellAcceptor::Output ShellAcceptor::answer(Verdict verdict) {
-  return Output{.line = std::nullopt,
-                .reply = Answer{verdict, state_of(known_->durable, known_->soft, place_.boot)}};
+  State state = state_of(known_->durable, known_->soft, place_.boot);
+  state.lists_tickets = asks_for_tickets(*request_);
+  if (state.lists_tickets) {
+    state.tickets = tickets_;
+  }
+  return Output{.line = std::nullopt, .reply = Answer{verdict, std::move(state)}};
 }
 
 ShellAcceptor::Output ShellAcceptor::fault(FaultKind kind, std::string text) {

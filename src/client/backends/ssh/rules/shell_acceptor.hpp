@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/paxos/acceptor.hpp"
 #include "protocol/record/key_file_name.hpp"
@@ -24,6 +25,9 @@ namespace dexlock {
 
 // Pointer names hold one heartbeat number per holder and stay below 255 bytes.
 inline constexpr std::size_t kFilesHoldersMax = 16;
+
+// Returns true if the answer to `request` has to list the tickets.
+[[nodiscard]] bool asks_for_tickets(const Request& request);
 
 class ShellAcceptor {
  public:
@@ -50,11 +54,15 @@ class ShellAcceptor {
   // `result`: what the store answered behind the request number. Hostile until checked.
   [[nodiscard]] Output on_result(std::string_view result);
 
+  // Takes the result of an L that was sent in front of the current request's first line.
+  void on_tickets(std::string_view result);
+
   // The state as it was last known, for another process that goes on with this connection; without
   // blanks. It is used as long as the store does not know better.
   [[nodiscard]] std::optional<std::string> seen() const;
   void recall(std::string_view name, std::string_view seen);
   [[nodiscard]] const Where& where() const { return place_.where; }
+  [[nodiscard]] const std::string& key() const { return place_.key; }
   [[nodiscard]] std::uint32_t writes() const { return place_.writes; }
   // Returns the pointer of the state that was last reported.
   [[nodiscard]] std::string pointer() const { return known_ ? known_->pointer : "-"; }
@@ -85,6 +93,7 @@ class ShellAcceptor {
   std::optional<Known> proposed_;  // what stands once the line under way has succeeded
   Verdict verdict_ = Verdict::state;
   Asked asked_ = Asked::nothing;
+  std::vector<Ticket> tickets_;  // These are from the latest listing.
   TokenFloor floor_;
   bool has_fresh_floor_ = false;  // The floor was read for the current request.
   std::uint32_t lost_ = 0;

@@ -161,21 +161,7 @@ begin() {                                     # GROUP EPOCH
   if test -d "$group_dir"; then sync_moved "$dir" && answer="ok $where";
   elif test -d "$load"; then full "$dir"; else absent; fi; };
 
-# The requests T, L and K are here because they are rare, and store.sh must stay small.
-post_ticket() {
-  file=$lock/t.$owner; if test "$ticket" = -; then test ! -e "$file" || rm -f "$file";
-  else set +f; set -- "$lock"/t.*; set -f;
-    test $# -lt 64 || test -e "$file" || { answer='! write 64 tickets are enough'; return; };
-    new_temp; { echo "$ticket" > "$temp" && mv -f "$temp" "$file"; } || { rm -f "$temp"; full "$lock"; return; };
-  fi; answer=ok; };
-
-list_tickets() {
-  set +f; set -- "$lock"/t.*; set -f; answer=-; tickets='='; count=0;
-  for file do owner=${file##*/t.}; read_line "$file";
-    case $owner in *[!a-z0-9_-]*) ;; *) is_word "$line" && tickets="$tickets $owner:$line" count=$((count + 1));; esac;
-    case $count:${#tickets} in 64:*|*:1[5-9]???) break;; esac; done;
-  test $count = 0 || answer=$tickets; };
-
+# The request K is here because it is rare, and store.sh must stay small.
 list_keys() {
   set +f; set -- "$dir/$where"/*; set -f;
   for file do key=${file##*/};

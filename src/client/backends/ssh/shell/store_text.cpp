@@ -55,6 +55,8 @@ std::string create_lesson() { return lesson_of(create_program()); }
 
 std::string inspect_lesson() { return lesson_of(inspect_program()); }
 
+std::string tickets_lesson() { return lesson_of(tickets_program()); }
+
 std::string locate_reply() {
   std::string text = std::string(locate_program()) + std::string(systems_program());
   std::ranges::replace(text, '\n', ' ');

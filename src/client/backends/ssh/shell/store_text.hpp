@@ -43,11 +43,13 @@ std::string_view group_program();
 std::string prune_lesson();
 std::string_view prune_program();
 
-// The same for src/client/backends/ssh/shell/create.sh and inspect.sh, which need no other lesson.
+// The same for create.sh, inspect.sh and tickets.sh, which need no other lesson.
 std::string create_lesson();
 std::string_view create_program();
 std::string inspect_lesson();
 std::string_view inspect_program();
+std::string tickets_lesson();
+std::string_view tickets_program();
 
 // The program prints this line before its handshake if it needs locate.sh or systems.sh. The client
 // must then send locate_reply(), and nothing else before it.
