@@ -121,7 +121,7 @@ class BurstWorld final : public EtcdWorld {
   }
 
   void check_logins() {
-    const std::size_t most = users_.size() * sim_.scenario.members * rounds();
+    const std::size_t most = users_.size() * rounds();
     if (cluster().logins() > most) {
       sim_.findings.add(sim_.now(), "logins",
                         "the clients made " + std::to_string(cluster().logins()) +

@@ -48,7 +48,13 @@ class EtcdLinkTest : public ::testing::Test {
                                   down_ = std::move(why);
                                   link_->close();
                                 },
-                            .on_silent = [this](const Error&) { ++silences_; }});
+                            .on_silent = [this](const Error&) { ++silences_; },
+                            .time_left = [this] { return time_left(); }});
+  }
+
+  [[nodiscard]] Link::TimeLeft time_left() const {
+    const auto left = needed_by_ - runtime_.steady_now();
+    return left.count() > 0 ? Link::TimeLeft{.of_holder = left} : Link::TimeLeft();
   }
 
   void run_until(const std::function<bool()>& done) { ASSERT_TRUE(runtime_.run_until(done)); }
@@ -107,6 +113,7 @@ class EtcdLinkTest : public ::testing::Test {
   VirtualRuntime runtime_;
   std::optional<LinkGreeting> greeting_;
   std::optional<Error> down_;
+  SteadyTime needed_by_;  // A holder has to renew its lease by this time.
   int silences_ = 0;
   bool looks_ = false;
   Where where_;

@@ -92,6 +92,13 @@ void EtcdCalls::await_reply(Call& call) {
 
 // A change is never sent twice. Its outcome counts as unknown once a later read has overtaken it.
 void EtcdCalls::on_overdue(const CallPtr& call) {
+  if (call->purpose == Purpose::sign_in) {
+    const Link::TimeLeft left = options_.time_left ? options_.time_left() : Link::TimeLeft();
+    if (!options_.login->on_overdue(call->latest.endpoint, left.of_holder)) {
+      call->timer.set_after(kEtcdPause);
+      return;
+    }
+  }
   service_->replace_connection(call->latest.endpoint, EtcdService::Reason::silence);
   leave(call->latest.endpoint);
   if (call->purpose != Purpose::change) {

@@ -49,6 +49,7 @@ class EtcdCalls {
     std::size_t endpoint = 0;          // the first to be asked
     std::string probe_key;             // Every user of the locks may read this key.
     std::shared_ptr<ReplyDelay> delay;
+    std::function<Link::TimeLeft()> time_left = {};
   };
 
   // No handler is called after its end. `watch` must outlive it.

@@ -77,7 +77,8 @@ class EtcdLink final : public Link {
                            .cluster = known_.cluster,
                            .endpoint = known_.endpoint,
                            .probe_key = group_key(),
-                           .delay = handlers_.call_delay});
+                           .delay = handlers_.call_delay,
+                           .time_left = handlers_.time_left});
     group_writes_ = 0;
     requests_ = std::make_unique<EtcdRequests>(
         runtime_, *calls_,

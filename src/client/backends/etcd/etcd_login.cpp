@@ -30,22 +30,44 @@ class EtcdLogin::Attempt {
       : login_(login), runtime_(login.runtime_), endpoint_(endpoint), service_(std::move(service)) {
     limit_.set(started_ + limit);
     probe();
-    // The outcome is deferred, because it destroys the service that reports it.
     service_->sign_in(endpoint_, login.access_.user, login.access_.password,
+                      [this](Outcome outcome) { settle(std::move(outcome)); });
+  }
+
+  // An error of this second call is ignored, because the first call may still succeed.
+  void repeat() {
+    service_->sign_in(endpoint_, login_.access_.user, login_.access_.password,
                       [this](Outcome outcome) {
-                        outcome_ = std::move(outcome);
-                        limit_.set_after({});
+                        if (outcome) {
+                          settle(std::move(outcome));
+                        }
                       });
   }
 
+  [[nodiscard]] SteadyTime::duration age() const { return runtime_.steady_now() - started_; }
+  [[nodiscard]] bool answers_probes() const {
+    return was_probe_answered_ &&
+           (!is_probe_open_ || runtime_.steady_now() < probed_at_ + kEtcdCallLimit);
+  }
+
  private:
+  // The outcome is deferred, because it destroys the service that reports it.
+  void settle(Outcome outcome) {
+    if (!outcome_) {
+      outcome_ = std::move(outcome);
+    }
+    limit_.set_after({});
+  }
+
   void probe() {
     next_probe_.set_after(std::exchange(period_, std::min(2 * period_, kEtcdProbePeriodMax)));
     if (std::exchange(is_probe_open_, true)) {
       probe_other_connection();
       return;
     }
-    service_->status(endpoint_, [this](const auto&) {
+    probed_at_ = runtime_.steady_now();
+    service_->status(endpoint_, [this](const auto& status) {
+      was_probe_answered_ = status || status.error().kind != EtcdTrouble::Kind::unknown;
       is_probe_open_ = false;
       comparisons_.forget();
       overtaken_.cancel();
@@ -84,9 +106,11 @@ class EtcdLogin::Attempt {
   SteadyTime started_ = runtime_.steady_now();
   Outcome outcome_ = std::unexpected(EtcdTrouble{EtcdTrouble::Kind::unknown, "no answer in time"});
   std::chrono::milliseconds period_ = kEtcdCallLimit;
+  SteadyTime probed_at_;
   bool is_probe_open_ = false;
+  bool was_probe_answered_ = false;
   Timer next_probe_{runtime_, [this] { probe(); }};
-  Timer limit_{runtime_, [this] { finish(runtime_.steady_now() - started_); }};
+  Timer limit_{runtime_, [this] { finish(age()); }};
   Timer overtaken_{runtime_, [this] { finish({}); }};  // The wait says nothing about etcd's load.
   Alive comparisons_;
 };
@@ -126,10 +150,30 @@ void EtcdLogin::request_token(std::size_t endpoint, EtcdHandler<std::string> han
       handler(std::unexpected(EtcdTrouble{EtcdTrouble::Kind::unknown, service.error().text}));
       return;
     }
+    if (std::ranges::none_of(endpoints_,
+                             [](const Endpoint& each) { return each.open != nullptr; })) {
+      has_added_login_ = false;
+    }
     at.open = std::make_unique<Attempt>(*this, endpoint, std::move(*service),
                                         kEtcdLoginLimit * (1U << at.failures));
   }
   at.handlers.push_back(std::move(handler));
+}
+
+// A holder cannot know whether its login is slow or lost, so it adds one after half of its time.
+bool EtcdLogin::on_overdue(std::size_t endpoint, SteadyTime::duration time_left) {
+  Attempt* open = endpoints_.at(endpoint).open.get();
+  if (open == nullptr || !open->answers_probes()) {
+    return true;
+  }
+  if (open->age() < time_left || std::exchange(has_added_login_, true)) {
+    return false;
+  }
+  if (endpoints_.size() > 1) {
+    return true;
+  }
+  open->repeat();
+  return false;
 }
 
 void EtcdLogin::on_outcome(std::size_t endpoint, const Outcome& outcome,

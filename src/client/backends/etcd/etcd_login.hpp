@@ -1,7 +1,8 @@
 // Logs a user in to etcd, for all links of a client. Checking a password is expensive for etcd, and
 // it finishes the check even if the client has left. See "Logins" in docs/internals/etcd.md.
 //
-// Invariants:  at most one login is open for each endpoint, and closing a link does not end it.
+// Invariants:  at most one login is open for each endpoint, except for the one that a holder adds;
+//              closing a link does not end a login.
 // Threads:     the event loop's.
 #pragma once
 
@@ -41,6 +42,9 @@ class EtcdLogin {
   // Joins the endpoint's open login, or starts one. For a while after a failure, it only repeats
   // the error. `handler` may be called immediately, and must not use or destroy this object.
   void request_token(std::size_t endpoint, EtcdHandler<std::string> handler);
+  // Poll this while the login at `endpoint` is overdue. Returns true if the caller should
+  // also try the next endpoint. `time_left` is Link::TimeLeft::of_holder.
+  [[nodiscard]] bool on_overdue(std::size_t endpoint, SteadyTime::duration time_left);
   // Returns the token if etcd has issued or accepted it recently.
   [[nodiscard]] std::optional<std::string> recent_token() const;
   void note_accepted(const std::string& token);
@@ -65,6 +69,7 @@ class EtcdLogin {
   std::vector<Endpoint> endpoints_;
   std::optional<std::string> token_;
   SteadyTime accepted_at_;
+  bool has_added_login_ = false;  // This is cleared when no login is open.
 };
 
 }  // namespace dexlock

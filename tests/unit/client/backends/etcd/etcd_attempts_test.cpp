@@ -32,6 +32,28 @@ class EtcdAttempts : public EtcdLinkTest {
     return runtime_.steady_now() - start;
   }
 
+  // A holder with 20 seconds left logs in, and the replies take the given times. Returns the time
+  // until it is connected.
+  std::chrono::nanoseconds log_in_as_holder(std::size_t endpoints, std::chrono::seconds first,
+                                            std::chrono::seconds second) {
+    write_delay_ = 0s;
+    make();
+    open();
+    make("user");
+    access_.service.endpoints.resize(endpoints);
+    etcd_.sign_ins = 0;
+    const SteadyTime start = runtime_.steady_now();
+    needed_by_ = start + 20s;
+    write_delay_ = first;
+    link_->open();
+    runtime_.run_for(9s);
+    EXPECT_EQ(etcd_.sign_ins, 1U);
+    write_delay_ = second;
+    run_until([&] { return greeting_.has_value(); });
+    EXPECT_EQ(etcd_.sign_ins, 2U);
+    return runtime_.steady_now() - start;
+  }
+
   std::array<std::chrono::milliseconds, 3> delays_{};
   std::chrono::milliseconds write_delay_{};
   std::list<Timer> replies_;
@@ -57,6 +79,42 @@ TEST_F(EtcdAttempts, KeepsOneSlowLoginForEachEndpointAcrossReconnections) {
   runtime_.run_for(3min);
   EXPECT_TRUE(greeting_);
   EXPECT_EQ(etcd_.sign_ins, 3U);
+}
+
+TEST_F(EtcdAttempts, KeepsASlowLoginAtAnEndpointThatAnswersProbes) {
+  write_delay_ = 20s;
+  make("user");
+  for (int round = 0; round < 3; ++round) {
+    link_->open();
+    runtime_.run_for(5s);
+  }
+  runtime_.run_for(3min);
+  EXPECT_TRUE(greeting_);
+  EXPECT_EQ(etcd_.sign_ins, 1U);
+}
+
+TEST_F(EtcdAttempts, MovesASlowLoginWhenAProbeIsUnansweredOrFails) {
+  write_delay_ = 1h;
+  make("user");
+  link_->open();
+  runtime_.run_for(2s);
+  EXPECT_EQ(etcd_.sign_ins, 1U);
+  delays_[0] = 1h;
+  runtime_.run_for(4s);
+  EXPECT_EQ(etcd_.sign_ins, 2U);
+  etcd_.troubles[1] = Kind::unknown;  // A member without a leader replies in this way.
+  runtime_.run_for(4s);
+  EXPECT_EQ(etcd_.sign_ins, 3U);
+}
+
+TEST_F(EtcdAttempts, AHolderAddsALoginAfterHalfOfItsTime) {
+  EXPECT_EQ(log_in_as_holder(1, 1h, 1s), 11s);
+  EXPECT_EQ(log_in_as_holder(3, 1h, 1s), 11s);
+}
+
+TEST_F(EtcdAttempts, AHolderKeepsItsFirstLoginAndAddsNoThird) {
+  EXPECT_EQ(log_in_as_holder(1, 19s, 1h), 19s);
+  EXPECT_EQ(log_in_as_holder(3, 19s, 1h), 19s);
 }
 
 TEST_F(EtcdAttempts, RepeatsALoginWhoseConnectionIsDead) {
