@@ -69,6 +69,20 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
   return Due::all;
 }
 
+bool SeenLocks::take_write(const std::string& file, const SeenLock& seen, Clock::time_point now) {
+  const MutexLock lock(mutex_);
+  if (const auto last = by_waiters_.find(file);
+      last != by_waiters_.end() && now - last->second.at < kWrittenAgain &&
+      seen.round > last->second.seen.round && !adds_a_witness(seen, last->second.seen)) {
+    return false;
+  }
+  if (by_waiters_.size() >= kLocksMax) {
+    by_waiters_.clear();
+  }
+  by_waiters_.insert_or_assign(file, Written{seen, now});
+  return true;
+}
+
 // A sighting is worth something only of a holder that stays, and that one is seen again.
 SeenLocks::Due SeenLocks::note_busy(const std::string& file, const SeenLock& seen,
                                     Clock::time_point now) {

@@ -4,7 +4,8 @@
 // Invariants:  what is seen of holders and waiters is written at once, but of a lock that changes
 //              hands all the time ten times a second. Of a lock that was free, its latest token is
 //              written once a second: those of a program's last second may be missing there. The
-//              rest is written when a server has started anew, and once a minute.
+//              rest is written when a server has started anew, and once a minute. A waiter may
+//              postpone everything except the token for longer; see take_write().
 // Threads:     any.
 #pragma once
 
@@ -29,6 +30,10 @@ class SeenLocks {
   // What of it is to be written now.
   enum class Due { nothing, token, all };
   [[nodiscard]] Due note(const std::string& file, const SeenLock& seen, Clock::time_point now);
+  // A waiter calls this if everything is due. While the lock keeps changing, it returns true only
+  // once a second, and the waiter otherwise writes just the token.
+  [[nodiscard]] bool take_write(const std::string& file, const SeenLock& seen,
+                                Clock::time_point now);
 
  private:
   struct Free {
@@ -43,12 +48,18 @@ class SeenLocks {
     std::optional<SeenLock> unwritten;  // since then
   };
 
+  struct Written {
+    SeenLock seen;
+    Clock::time_point at;
+  };
+
   Due note_busy(const std::string& file, const SeenLock& seen, Clock::time_point now)
       REQUIRES(mutex_);
 
   Mutex mutex_;
   std::unordered_map<std::string, Busy> busy_ GUARDED_BY(mutex_);
   std::unordered_map<std::string, Free> free_ GUARDED_BY(mutex_);
+  std::unordered_map<std::string, Written> by_waiters_ GUARDED_BY(mutex_);
 };
 
 }  // namespace dexlock

@@ -143,6 +143,9 @@ void LeaseKeeper::give_up() {
     request_.phase = RequestPhase::canceled;
   } else if (request_.phase == RequestPhase::acquiring) {
     request_.phase = RequestPhase::withdrawing;
+    if (has_postponed_save_) {
+      write_observations(request_.driver->seen());
+    }
   } else if (request_.phase == RequestPhase::holding) {
     request_.phase = RequestPhase::releasing;
   }
@@ -235,7 +238,8 @@ void LeaseKeeper::on_granted(const Granted& granted) {
     begin_lease();
   }
   renewal_.schedule_renewal();
-  request_.later([this] { save_observations(); });  // The holder gets its lease first.
+  // The holder gets its lease first.
+  request_.later([this, has_waited = granted.by_handover] { save_observations(has_waited); });
 }
 
 void LeaseKeeper::on_renewed() {
@@ -281,7 +285,7 @@ void LeaseKeeper::on_lost(const Lost& lost) {
 }
 
 void LeaseKeeper::on_busy(const Busy& busy) {
-  save_observations();
+  save_observations(request_.is_waiting() && !request_.options.try_once);
   const std::string why = wait_.on_busy(busy, takeover_->waits_for_holder());
   if (takeover_->ends_single_try(busy.record)) {
     wait_.refuse({Errc::held_by_other, why});
@@ -340,31 +344,41 @@ void LeaseKeeper::on_released(const Released& released) {
   }
 }
 
-void LeaseKeeper::save_observations() {
+// The token is never postponed, because the detection of rollbacks depends on it.
+void LeaseKeeper::save_observations(bool may_postpone) {
   Runtime& runtime = request_.runtime;
   const SeenLock seen = request_.driver->seen();
   const bool one_of_many = seen.first_use && ++*context_->first_uses > kFirstUsesMax;
   const auto due = one_of_many
                        ? SeenLocks::Due::token
                        : request_.engine.seen().note(seen_file_, seen, runtime.steady_now());
-  if (due == SeenLocks::Due::token) {
+  const bool postpones = due == SeenLocks::Due::all && may_postpone &&
+                         !request_.engine.seen().take_write(seen_file_, seen, runtime.steady_now());
+  if (due == SeenLocks::Due::token || (postpones && seen.token.token != FencingToken{})) {
     runtime.run_latest_file_task(seen_file_ + " token",
                                  [context = context_, file = seen_file_, token = seen.token] {
                                    context->client.memory.remember_token(file, token);
                                    return Runtime::Task();
                                  });
   }
-  if (due != SeenLocks::Due::all) {
-    return;
+  if (postpones) {
+    has_postponed_save_ = true;
+  } else if (due == SeenLocks::Due::all) {
+    write_observations(seen);
   }
+}
+
+void LeaseKeeper::write_observations(const SeenLock& seen) {
+  has_postponed_save_ = false;
   std::string text = seen_text(seen);
   append(text, seen.token.token.value, seen.token.forgotten ? " forgotten" : "");
   if (text != saved_) {
     saved_ = std::move(text);
-    runtime.run_latest_file_task(seen_file_, [context = context_, file = seen_file_, seen] {
-      context->client.memory.remember_seen(file, seen);
-      return Runtime::Task();
-    });
+    request_.runtime.run_latest_file_task(seen_file_,
+                                          [context = context_, file = seen_file_, seen] {
+                                            context->client.memory.remember_seen(file, seen);
+                                            return Runtime::Task();
+                                          });
   }
 }
 

@@ -58,13 +58,15 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   void on_closed(const Closed& closed);
   void on_no_quorum();
   void on_released(const Released& released);
-  void save_observations();
+  void save_observations(bool may_postpone = false);
+  void write_observations(const SeenLock& seen);
 
   std::shared_ptr<const LeaseContext> context_;
   std::string seen_file_;  // This host saves what it has seen of the lock under this name.
   std::string saved_;      // This describes what was saved last.
   SteadyTime asked_at_;
   bool has_repeated_try_ = false;
+  bool has_postponed_save_ = false;
   LockRequest request_;
   LocalQueues::Entry local_place_;
   Admission::Entry admission_;
