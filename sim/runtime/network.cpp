@@ -28,7 +28,8 @@ Network::Route& Network::route(std::size_t host, std::size_t place) {
 
 Nanoseconds Network::delay(std::size_t host, std::size_t place) {
   const Nanoseconds least = route(host, place).delay;
-  const Nanoseconds usual = between(sim_.random, least, 2 * least) + added_round_trip / 2 +
+  const Nanoseconds usual = between(sim_.random, least, 2 * least) +
+                            (added_round_trip + round_trip_to[place]) / 2 +
                             (host == 0 && !sim_.healed ? sim_.scenario.far_delay : Nanoseconds(0));
   if (sim_.fault(sim_.scenario.slow_message)) {
     return usual + between(sim_.random, Nanoseconds(0), sim_.scenario.slow_max);

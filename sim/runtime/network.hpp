@@ -49,8 +49,9 @@ class Network {
   void unblock();
 
   std::map<std::string, std::vector<Server*>> addresses;
-  // These two are not faults, so they continue after the run has healed.
+  // These three are not faults, so they continue after the run has healed.
   Nanoseconds added_round_trip{};
+  std::map<std::size_t, Nanoseconds> round_trip_to;  // This is added for single places.
   Nanoseconds time_to_connect{};
 
  private:

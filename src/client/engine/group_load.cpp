@@ -4,6 +4,8 @@
 #include <array>
 #include <span>
 
+#include "protocol/session/fast_ballot_wait.hpp"
+
 namespace dexlock {
 
 // If no majority is answering, the slowest server counts.
@@ -46,6 +48,18 @@ GroupLoad::Duration GroupLoad::handover_delay() const {
 GroupLoad::Duration GroupLoad::reply_jitter() const {
   return of_fastest_majority(
       [](const GroupServer& server) { return server.requests.limits().jitter(); });
+}
+
+// Jitter counts for at most one round trip here, because a classic ballot costs no more than that.
+bool GroupLoad::suits_fast_ballot() const {
+  const Duration usual = of_fastest_majority(
+      [](const GroupServer& server) { return server.requests.limits().votes().median(); });
+  const Duration limit =
+      usual + fast_ballot_wait(usual, std::min(reply_jitter(), usual / kJittersAwaited));
+  const auto in_time = std::ranges::count_if(servers_, [limit](const GroupServer& server) {
+    return server.requests.limits().votes().shortest() <= limit;
+  });
+  return servers_.all_up() && std::cmp_greater_equal(in_time, fast_quorum(servers_.size()));
 }
 
 GroupLoad::Duration GroupLoad::request_limit() const {

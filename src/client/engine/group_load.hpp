@@ -25,6 +25,8 @@ class GroupLoad {
   [[nodiscard]] Duration request_limit() const;
   // Returns how much the delay of replies varies. A single erratic server does not raise it.
   [[nodiscard]] Duration reply_jitter() const;
+  // Returns false if a server is down, or if a fast ballot needs a server that is too far away.
+  [[nodiscard]] bool suits_fast_ballot() const;
   // Returns how many holders with this lease can all renew one lock in time, if that is limited.
   [[nodiscard]] std::optional<std::size_t> holders_that_can_renew(Duration lease) const;
 

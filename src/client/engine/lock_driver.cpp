@@ -141,7 +141,7 @@ void LockDriver::on_connected(std::size_t server) {
 void LockDriver::acquire(Patience patience) {
   wants_news_ = listens_ || patience == Patience::wait;
   session_.set_reply_jitter(cluster_.load().reply_jitter());
-  carry_out(session_.acquire(patience, input_time(), cluster_.servers().all_up()));
+  carry_out(session_.acquire(patience, input_time(), cluster_.load().suits_fast_ballot()));
 }
 
 bool LockDriver::request_last_try() {

@@ -11,6 +11,7 @@
 
 #include "client/engine/pending_request.hpp"
 #include "client/engine/reply_delay.hpp"
+#include "client/engine/vote_times.hpp"
 
 namespace dexlock {
 
@@ -32,7 +33,7 @@ class ReplyLimits {
   // renewal restores the limit for renewals.
   void measure(const PendingRequest& answered, SteadyTime now) {
     const Duration took = now - answered.sent_at;
-    measure_jitter(answered.kind, took);
+    measure_vote(answered.kind, took, now);
     for (const Traffic traffic : {Traffic::ordinary, Traffic::renewal}) {
       auto& [delay, slowest_kind] = estimates_[std::to_underlying(traffic)];
       const bool is_comparable = answered.kind == slowest_kind ||
@@ -46,6 +47,7 @@ class ReplyLimits {
     return std::max(delay_of(Traffic::ordinary).value(), call_delay_.value());
   }
   [[nodiscard]] Duration jitter() const { return jitter_; }
+  [[nodiscard]] const VoteTimes& votes() const { return votes_; }
   [[nodiscard]] Duration limit(Traffic traffic) const {
     return std::max(delay_of(traffic).limit(usual_), calls_allowed_ * call_delay_.value());
   }
@@ -64,15 +66,16 @@ class ReplyLimits {
     std::size_t slowest_kind = 0;  // A request of this kind has set `delay`.
   };
 
-  // As in RTP, this is a moving average of the difference between consecutive delays. Only votes
+  // As in RTP, jitter is a moving average of the difference between consecutive delays. Only votes
   // count, because a request that needs no sync is always faster. A single stall has little effect.
-  void measure_jitter(std::size_t kind, Duration took) {
+  void measure_vote(std::size_t kind, Duration took, SteadyTime now) {
     static const std::array kVotes{Request(Fast{}).index(), Request(Accept{}).index()};
     if (std::ranges::count(kVotes, kind) > 0) {
       const Duration limit = std::max<Duration>(2 * jitter_, std::chrono::milliseconds(4));
       const Duration difference = std::chrono::abs(took - last_vote_.value_or(took));
       jitter_ += (std::min(difference, limit) - jitter_) / 4;
       last_vote_ = took;
+      votes_.observe(now - took, now);
     }
   }
 
@@ -86,6 +89,7 @@ class ReplyLimits {
   std::array<Estimate, 2> estimates_;
   std::optional<Duration> last_vote_;
   Duration jitter_{};
+  VoteTimes votes_;
 };
 
 }  // namespace dexlock

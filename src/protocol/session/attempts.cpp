@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "protocol/session/fast_ballot_wait.hpp"
 
 namespace dexlock {
 namespace {
@@ -14,15 +15,7 @@ namespace {
 // The proposer numbers its own attempts, and stays below this ID.
 constexpr AttemptId kFirstOtherAttempt = 0x40000000;
 
-// A fast ballot needs more than a majority. Giving up on the other votes too early costs two more
-// round trips, and two more syncs on each server.
-constexpr std::int64_t kFastSpread = 6;
-constexpr Nanoseconds kShortestSpread = std::chrono::milliseconds(5);
 constexpr Nanoseconds kShortSpread = std::chrono::milliseconds(10);
-// On busy servers, a vote is often late, and a classic ballot would add to their load.
-constexpr std::int64_t kJittersAwaited = 8;
-constexpr Nanoseconds kLongestJitterWait = std::chrono::milliseconds(100);
-
 constexpr Nanoseconds kLongestBackOff = std::chrono::seconds(1);
 constexpr Nanoseconds kShortestRoundTrip = std::chrono::milliseconds(1);
 constexpr Nanoseconds kLongestRoundTrip = std::chrono::milliseconds(100);
@@ -30,10 +23,8 @@ constexpr std::uint32_t kBackOffDoublings = 8;
 
 // Returns how long to wait for the remaining servers, if a majority has replied after `so_far`.
 Nanoseconds time_to_wait(Proposer::Wait wait, Nanoseconds so_far, Nanoseconds jitter) {
-  return wait == Proposer::Wait::brief
-             ? std::max({so_far / kFastSpread, std::clamp(so_far, kShortestSpread, kShortSpread),
-                         std::min(kJittersAwaited * jitter, kLongestJitterWait)})
-             : std::max(so_far, kShortSpread);
+  return wait == Proposer::Wait::brief ? fast_ballot_wait(so_far, jitter)
+                                       : std::max(so_far, kShortSpread);
 }
 
 std::optional<SentValue> value_in(const Send& send) {

@@ -56,6 +56,17 @@ TEST_F(ReplyLimitsTest, FollowsTheJitterOfABusyServer) {
   EXPECT_LE(limits.jitter(), 10ms);
 }
 
+TEST_F(ReplyLimitsTest, DistinguishesAGrowingBacklogOfVotesFromOneStall) {
+  VoteTimes stalled;
+  VoteTimes behind;
+  for (int vote = 0; vote < 4; ++vote) {
+    stalled.observe(now + vote * 10ms, now + 100ms);
+    behind.observe(now + vote * 10ms, now + (vote + 1) * 100ms);
+  }
+  EXPECT_EQ(stalled.shortest(), 0ms);
+  EXPECT_EQ(behind.shortest(), 100ms);
+}
+
 TEST_F(ReplyLimitsTest, AllowsForAllCallsOfOneRequest) {
   call_delay.observe(1s, now);
   EXPECT_EQ(limits.limit(Traffic::ordinary), kCallsPerRequestMax * 1s);
