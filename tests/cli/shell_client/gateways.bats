@@ -106,6 +106,7 @@ END
   token=$(get)
   script_tries 'touch hurry; until [ -d try2 ]; do /bin/sleep 0.05; done; gateway' 'exec /bin/sleep 300'
   [ "$(get)" -eq "$token" ]
+  rm hurry # The next two calls must not repeat their requests.
   [ "$(get)" -eq $((token + 1)) ]
   [ "$(get)" -eq $((token + 1)) ]
   script_tries 'touch hurry; exec /bin/sleep 300' gateway
