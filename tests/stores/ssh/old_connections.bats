@@ -47,6 +47,18 @@ age_connections() {
   wait_for 60 "$BATS_TEST_DIRNAME/../../lib/age-connections"
 }
 
+# The command must succeed while every new ssh hangs. It may start one only as a replacement for a connection that seems
+# silent, which takes more than a second.
+needs_no_ssh() {
+  local began
+  rm -f starts
+  touch hang.{query,session,login}
+  began=$(date +%s%3N)
+  "$@"
+  [ ! -e starts ] || [ $(($(date +%s%3N) - began)) -gt 1000 ]
+  rm hang.*
+}
+
 add_standby() {
   lock x
   run -1 lock --owner standby x
@@ -64,10 +76,8 @@ standby_is_refused() {
   move_to 2
   run -78 lock y
   run -125 within 60 dex-lock run job -- true
-  rm starts
-  lock x
-  release-lock x
-  [ ! -e starts ]
+  needs_no_ssh lock x
+  needs_no_ssh release-lock x
   run -78 lock x
 }
 
@@ -75,10 +85,8 @@ standby_is_refused() {
   printf 'Host s1\n  ProxyCommand busybox nc %%h %%p\n' >>"$SSHD_DIR/ssh_config"
   lock x
   age_connections
-  rm starts
-  lock x
-  release-lock x
-  [ ! -e starts ]
+  needs_no_ssh lock x
+  needs_no_ssh release-lock x
 }
 
 @test "a release without the keeper uses an old shared login during a DNS outage" {
