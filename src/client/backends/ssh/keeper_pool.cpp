@@ -17,6 +17,18 @@ namespace {
 // A keeper answers within microseconds. One that was stopped is not waited for.
 constexpr std::chrono::milliseconds kPatience{200};
 
+// Counts the time in short waits, so that a signal or a pause of the whole host uses up only one.
+bool has_keeper_answered(int socket) {
+  constexpr std::chrono::milliseconds kOneWait{10};
+  pollfd watched{.fd = socket, .events = POLLIN, .revents = 0};
+  for (auto left = kPatience; left.count() > 0; left -= kOneWait) {
+    if (::poll(&watched, 1, static_cast<int>(kOneWait.count())) == 1) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 KeeperPool::KeeperPool(KeeperUse use, std::filesystem::path directory)
@@ -73,8 +85,7 @@ bool KeeperPool::is_greeted() {
 }
 
 std::optional<KeeperMessage> KeeperPool::hear() {
-  pollfd watched{.fd = socket_.get(), .events = POLLIN, .revents = 0};
-  if (::poll(&watched, 1, static_cast<int>(kPatience.count())) != 1) {
+  if (!has_keeper_answered(socket_.get())) {
     give_up("the connection keeper is not responding; continuing without it");
     return std::nullopt;
   }
