@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "protocol/record/annotations.hpp"
 #include "protocol/record/change.hpp"
 
 namespace dexlock::sim {
@@ -20,8 +19,11 @@ void OfferJudge::on_stored(const Ballot& ballot, const Record& value, Nanosecond
   }
   const Record& base = proposal.mapped();
   const auto victim = victims_.find(ballot);
+  // Shared holders leave in any order, so the new departure need not have the highest token.
+  const bool records_departure =
+      value.last != base.last || value.hidden_departure.value() != base.hidden_departure.value();
   for (const Holder& holder : base.holders) {
-    if (value.find(holder.token) != nullptr || latest_departure(value) != latest_departure(base)) {
+    if (value.find(holder.token) != nullptr || records_departure) {
       continue;
     }
     // An ordinary release also records nothing while an earlier holder still has to be fenced.
