@@ -78,12 +78,16 @@ void CasServer::put(const std::string& key, const std::optional<std::string>& te
   }
 }
 
-CasStore::Page CasServer::list(const std::string& cursor) const {
+CasStore::Page CasServer::list(const CasRange& range) const {
   constexpr std::size_t kPageKeys = 2;
   CasStore::Page page;
-  for (auto at = rows_.upper_bound(cursor); at != rows_.end() && page.next.empty(); ++at) {
-    if (at->first.starts_with(kCasLockPrefix) && !at->second.version.empty()) {
+  const std::string_view prefix = takes_batches() ? range.prefix : kCasLockPrefix;
+  for (auto at = rows_.upper_bound(range.cursor); at != rows_.end() && page.next.empty(); ++at) {
+    if (at->first.starts_with(prefix) && !at->second.version.empty()) {
       page.keys.push_back(at->first);
+      if (range.with_values && sim_.scenario.cas != CasFlavor::s3) {
+        page.values.push_back(read(at->first));
+      }
       page.next = page.keys.size() == kPageKeys ? at->first : "";
     }
   }

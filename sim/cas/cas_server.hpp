@@ -41,7 +41,8 @@ class CasServer {
   // Writes to the bucket. The rows mirror its texts, for the checkers and for listings.
   [[nodiscard]] Result<BucketWrite> put_object(const std::string& key, const std::string& if_match,
                                                const std::string& body);
-  [[nodiscard]] CasStore::Page list(const std::string& cursor) const;
+  [[nodiscard]] CasStore::Page list(const CasRange& range) const;
+  [[nodiscard]] bool takes_batches() const { return sim_.scenario.cas == CasFlavor::postgresql; }
   [[nodiscard]] std::uint64_t listen(Mailbox mailbox);
   void stop_listening(std::uint64_t id) { mailboxes_.erase(id); }
 

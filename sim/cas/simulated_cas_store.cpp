@@ -36,14 +36,15 @@ CasRead with_planted_error(Plant plant, CasRead seen) {
 // A call on its way to the server and back. It outlives its client.
 template <class T>
 struct CasCall : std::enable_shared_from_this<CasCall<T>> {
+  static constexpr bool kIsWrite = OneOf<T, CasWritten, std::vector<CasWritten>>;
+
   CasCall(Simulation& the_sim, CasServer& the_server, std::size_t the_host)
       : sim(the_sim), server(the_server), host(the_host), restores(server.restores()) {}
 
   void send() {
     const Fate fate = sim.network.fate(host, 0, Direction::to_server);
     if (fate == Fate::arrives) {
-      const Nanoseconds added =
-          std::is_same_v<T, CasWritten> ? server.write_delay : server.read_delay;
+      const Nanoseconds added = kIsWrite ? server.write_delay : server.read_delay;
       sim.after(sim.network.delay(host, 0) + added,
                 [self = this->shared_from_this()] { self->arrive(); });
     } else if (fate == Fate::noticed) {
@@ -61,7 +62,7 @@ struct CasCall : std::enable_shared_from_this<CasCall<T>> {
       const Fate fate = sim.network.fate(host, 0, Direction::to_client);
       if (fate != Fate::lost) {
         const bool fails = fate == Fate::noticed || sim.fault(sim.scenario.write_error) ||
-                           (std::is_same_v<T, CasWritten> && server.cancels_commits);
+                           (kIsWrite && server.cancels_commits);
         reply(fails ? broken() : std::move(result));
       }
     }
@@ -131,8 +132,34 @@ class SimulatedCasStore : public CasStore {
     });
   }
 
-  void list(const std::string& cursor, Handler<Page> handler) override {
-    call<Page>(std::move(handler), [&server = server_, cursor] { return server.list(cursor); });
+  [[nodiscard]] bool takes_batches() const override { return server_.takes_batches(); }
+
+  void read_batch(const std::vector<std::string>& keys,
+                  const Handler<std::vector<CasRead>>& handler) override {
+    call<std::vector<CasRead>>(handler, [&server = server_, plant = sim_.plant, keys] {
+      std::vector<CasRead> values;
+      values.reserve(keys.size());
+      for (const std::string& key : keys) {
+        values.push_back(with_planted_error(plant, server.read(key)));
+      }
+      return values;
+    });
+  }
+
+  void write_batch(const std::vector<CasWrite>& changes,
+                   const Handler<std::vector<CasWritten>>& handler) override {
+    call<std::vector<CasWritten>>(handler, [&server = server_, changes] {
+      std::vector<CasWritten> written;
+      written.reserve(changes.size());
+      for (const CasWrite& change : changes) {
+        written.push_back(server.write(change));
+      }
+      return written;
+    });
+  }
+
+  void list(const CasRange& range, Handler<Page> handler) override {
+    call<Page>(std::move(handler), [&server = server_, range] { return server.list(range); });
   }
 
   void listen(const std::string& mailbox, Listener listener) override {

@@ -51,8 +51,17 @@ class ExternalAdmin {
   // a group gets the ID `group`, unless that is empty. See Capabilities::restore for these two.
   virtual AdminResult<void> declare_restored(FencingToken above, const std::string& group) = 0;
   virtual AdminResult<void> change_settings(const FailoverSettings& settings) = 0;
+  // Converts the store to a format without a limit on lock names. Returns false if it had that
+  // format already. Only a store that has failover settings can be upgraded.
+  virtual AdminResult<bool> upgrade() {
+    return std::unexpected(Fault{FaultKind::refused, "this store cannot be upgraded"});
+  }
+  // Returns a warning if the store has used half of its room for lock names.
+  virtual AdminResult<std::optional<Diagnosis>> check_room() { return std::nullopt; }
   // Runs the store's own checks for `dex-lock doctor`. They write nothing.
   virtual AdminResult<std::vector<Diagnosis>> examine() = 0;
+  // Each of the next two methods takes at most this many locks.
+  [[nodiscard]] virtual std::size_t prune_batch_max() const { return kPruneBatchMax; }
   // Returns for how long each lock has been unused.
   virtual AdminResult<std::vector<std::chrono::seconds>> idle_times(const Where& where,
                                                                     const ReadIdleTimes& step) = 0;
@@ -60,7 +69,6 @@ class ExternalAdmin {
   // must name at least one lock.
   virtual AdminResult<std::size_t> remove_locks(const Where& where, const RemoveRecords& step) = 0;
 
- protected:
   [[nodiscard]] bool is_connected() const { return *is_open_ && !was_given_up_; }
 
   // Calls `start` with a handler, and returns the value that the handler receives. Returns nothing

@@ -227,7 +227,7 @@ class CasLink final : public Link {
   void check_first_use() { catalog_->is_root_unused() ? look_for_locks({}) : greet(false); }
 
   void look_for_locks(const std::string& cursor) {
-    store_->list(cursor, [this](const Result<CasStore::Page>& found) {
+    store_->list({.cursor = cursor}, [this](const Result<CasStore::Page>& found) {
       if (found && found->keys.empty() && !found->next.empty()) {
         look_for_locks(found->next);
       } else if (found && !found->keys.empty()) {

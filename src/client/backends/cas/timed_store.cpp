@@ -52,9 +52,8 @@ void TimedCasStore::recall_write_delay() {
   }
 }
 
-template <class T>
-void TimedCasStore::read_with_retry(void (CasStore::*call)(const std::string&, Handler<T>),
-                                    const std::string& argument, Handler<T> handler) {
+template <class T, class Call, class Argument>
+void TimedCasStore::read_with_retry(Call call, const Argument& argument, Handler<T> handler) {
   auto on_result = [this, call, argument, began = runtime_.steady_now(),
                     handler = std::move(handler)](Result<T> result) mutable {
     // A server that has no connection left would only have to refuse a second login.
@@ -76,8 +75,18 @@ void TimedCasStore::write(CasWrite change, Handler<CasWritten> handler) {
   adapter_->write(std::move(change), timed(std::move(handler)));
 }
 
-void TimedCasStore::list(const std::string& cursor, Handler<Page> handler) {
-  read_with_retry(&CasStore::list, cursor, std::move(handler));
+void TimedCasStore::read_batch(const std::vector<std::string>& keys,
+                               const Handler<std::vector<CasRead>>& handler) {
+  read_with_retry(&CasStore::read_batch, keys, handler);
+}
+
+void TimedCasStore::write_batch(const std::vector<CasWrite>& changes,
+                                const Handler<std::vector<CasWritten>>& handler) {
+  adapter_->write_batch(changes, timed(handler));
+}
+
+void TimedCasStore::list(const CasRange& range, Handler<Page> handler) {
+  read_with_retry(&CasStore::list, range, std::move(handler));
 }
 
 void TimedCasStore::listen(const std::string& mailbox, Listener listener) {

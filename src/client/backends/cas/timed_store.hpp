@@ -24,7 +24,12 @@ class TimedCasStore final : public CasStore {
 
   void read(const std::string& key, Handler<CasRead> handler) override;
   void write(CasWrite change, Handler<CasWritten> handler) override;
-  void list(const std::string& cursor, Handler<Page> handler) override;
+  [[nodiscard]] bool takes_batches() const override { return adapter_->takes_batches(); }
+  void read_batch(const std::vector<std::string>& keys,
+                  const Handler<std::vector<CasRead>>& handler) override;
+  void write_batch(const std::vector<CasWrite>& changes,
+                   const Handler<std::vector<CasWritten>>& handler) override;
+  void list(const CasRange& range, Handler<Page> handler) override;
   void listen(const std::string& mailbox, Listener listener) override;
   void examine(Handler<std::vector<StoreFinding>> handler) override;
   void await_standbys(const Handler<Replication>& handler) override;
@@ -47,9 +52,8 @@ class TimedCasStore final : public CasStore {
  private:
   template <class T>
   Handler<T> timed(Handler<T> handler);
-  template <class T>
-  void read_with_retry(void (CasStore::*call)(const std::string&, Handler<T>),
-                       const std::string& argument, Handler<T> handler);
+  template <class T, class Call, class Argument>
+  void read_with_retry(Call call, const Argument& argument, Handler<T> handler);
   void recall_write_delay();
 
   Runtime& runtime_;

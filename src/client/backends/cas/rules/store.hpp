@@ -25,6 +25,7 @@ namespace dexlock {
 inline constexpr std::string_view kCasRootKey = "root";
 inline constexpr std::string_view kCasSafeWaitKey = "safe-wait";
 inline constexpr std::string_view kCasRegistryPrefix = "registry/";
+inline constexpr std::string_view kCasEntryPrefix = "entry/";
 inline constexpr std::string_view kCasLockPrefix = "lock/";
 
 struct CasRead {
@@ -51,6 +52,13 @@ struct CasWrite {
 
 // This is the new version, or nothing if a condition did not hold and nothing was written.
 using CasWritten = std::optional<std::string>;
+
+struct CasRange {
+  // A store without batches ignores this, and lists the keys of all locks.
+  std::string prefix = std::string(kCasLockPrefix);
+  std::string cursor = {};  // This is empty for the first page.
+  bool with_values = false;
+};
 
 struct StoreFinding {
   Grade level = Grade::ok;
@@ -82,12 +90,29 @@ class CasStore {
   virtual void read(const std::string& key, Handler<CasRead> handler) = 0;
   virtual void write(CasWrite change, Handler<CasWritten> handler) = 0;
 
+  // Returns true if the store implements the next two calls.
+  [[nodiscard]] virtual bool takes_batches() const { return false; }
+  // Reads all keys in one snapshot, and returns them in the same order.
+  virtual void read_batch(const std::vector<std::string>& /*keys*/,
+                          const Handler<std::vector<CasRead>>& handler) {
+    handler(fail(Errc::bad_argument, "this store cannot read several keys in one call"));
+  }
+  // The changes have different keys and one timeline, and they all create, all update or all
+  // delete. Each succeeds or loses its race by itself, and none notifies a mailbox.
+  virtual void write_batch(const std::vector<CasWrite>& /*changes*/,
+                           const Handler<std::vector<CasWritten>>& handler) {
+    handler(fail(Errc::bad_argument, "this store cannot write several keys in one call"));
+  }
+
   struct Page {
     std::vector<std::string> keys;
     std::string next;  // This is the cursor of the next page, or empty after the last one.
+    // This has one element for each key, or none if the store's listings have no values. A listed
+    // value may be older than the call.
+    std::vector<CasRead> values = {};
   };
-  // Lists the keys of locks. The first cursor is empty. A key may be listed twice.
-  virtual void list(const std::string& cursor, Handler<Page> handler) = 0;
+  // A key may be listed twice.
+  virtual void list(const CasRange& range, Handler<Page> handler) = 0;
 
   // This client is about to use a lease. The store may begin what has to precede its first write.
   virtual void prepare_for_writes() {}

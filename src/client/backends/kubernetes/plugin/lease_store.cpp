@@ -138,14 +138,16 @@ class LeaseStore final : public CasStore {
               });
   }
 
-  void list(const std::string& cursor, Handler<Page> handler) override {
+  void list(const CasRange& range, Handler<Page> handler) override {
+    const std::string cursor = range.cursor;
     const std::string rest = cursor.empty() ? "" : "&continue=" + query_escaped(cursor);
     api_.call({"GET", std::string(kLeaseListQuery) + rest}, [=,
                                                              this](const Result<KubeReply>& reply) {
       Page page{.next = reply ? json_text_at(reply->body, {"metadata", "continue"}) : ""};
       if (reply && reply->status == 410 && !cursor.empty()) {
         // The snapshot has expired. The server may offer to continue in the current one.
-        page.next.empty() ? list({}, handler) : handler(std::move(page));
+        page.next.empty() ? list({.with_values = range.with_values}, handler)
+                          : handler(std::move(page));
       } else if (reply && json_text_at(reply->body, {"kind"}) == "LeaseList") {
         for (const nlohmann::json& lease : json_at(reply->body, {"items"})) {
           std::string key = json_text_at(lease, {"metadata", "annotations", kLeaseKeyAnnotation});

@@ -11,12 +11,14 @@
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "client/backends/postgresql/plugin/pg_findings.hpp"
 #include "client/backends/postgresql/plugin/pg_standbys.hpp"
+#include "client/backends/postgresql/plugin/pg_statements.hpp"
 #include "client/backends/postgresql/plugin/pg_table.hpp"
 
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kPgPageKeys = 5000;
+// A stricter isolation level reports a lost race with this code.
+constexpr std::string_view kPgSerializationFailure = "40001";
 constexpr std::chrono::seconds kPgListenRetry{1};
 constexpr std::size_t kPgConnectionsMax = 4;
 // The calls of one request follow each other within this time, and share a connection.
@@ -25,74 +27,6 @@ constexpr std::chrono::milliseconds kPgLinger{20};
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
 constexpr std::size_t kPgParametersMax = 7;
-
-// The name of a WAL file starts with the timeline. The control file lags after a promotion.
-constexpr const char* kTimeline =
-    "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
-
-// Besides checking the timeline, these conditions override three settings for one transaction:
-// - Without a synchronous commit, a crash loses writes and keeps the timeline.
-// - Without warnings, a commit whose wait for the standby was cancelled would look replicated.
-// - Without a lock timeout, abandoned writes pile up behind a commit that waits for the standby.
-// Changing a setting is slow, so a direct connection sets the last two once, for its session.
-// A pooled one waits only briefly for a row, because the application needs the session too.
-std::string write_conditions() {
-  return "starts_with(pg_walfile_name(pg_current_wal_lsn()), $2) AND "
-         "(current_setting('synchronous_commit') NOT IN ('off', 'local', 'remote_write') OR "
-         "set_config('synchronous_commit', 'on', true) <> '') AND "
-         "(current_setting('client_min_messages') = 'warning' OR "
-         "set_config('client_min_messages', 'warning', true) <> '') AND "
-         "(current_setting('lock_timeout') = '3s' OR set_config('lock_timeout', '500ms', true) <> "
-         "'')";
-}
-
-// Returns the start of the names of the timeline's WAL files.
-std::string wal_prefix(std::uint32_t timeline) {
-  std::string digits(8, '0');
-  for (auto digit = digits.rbegin(); timeline != 0; ++digit, timeline /= 16) {
-    *digit = std::string_view("0123456789ABCDEF")[timeline % 16];
-  }
-  return digits;
-}
-
-// Adds an element to the text of an array. The text must start as "{}".
-void append_element(std::string& array, std::string_view element) {
-  array.pop_back();
-  array += array.size() > 1 ? ",\"" : "\"";
-  for (const char c : element) {
-    if (c == '"' || c == '\\') {
-      array += '\\';
-    }
-    array += c;
-  }
-  array += "\"}";
-}
-
-// The root is read together with the key in $2.
-std::string read_text(const std::string& table, bool is_root) {
-  const std::string columns = std::string("SELECT t.version, t.value, ") + kTimeline;
-  const std::string source = " FROM (SELECT) AS one LEFT JOIN " + table + " AS t ON t.key = $1";
-  if (!is_root) {
-    return columns + source;
-  }
-  return columns +
-         ", (SELECT system_identifier FROM pg_control_system()), s.version, s.value, e.version, "
-         "e.value" +
-         source + " LEFT JOIN " + table + " AS s ON s.key = '" + std::string(kCasSafeWaitKey) +
-         "' LEFT JOIN " + table + " AS e ON e.key = $2";
-}
-
-// This skips locked rows, so batches cannot deadlock and a blocked row does not delay the others.
-std::string batch_update_text(const std::string& table) {
-  return "UPDATE " + table +
-         " AS t SET version = w.new, value = w.value FROM unnest($1::text[], "
-         "$3::bigint[], $4::text[], $5::bigint[]) AS w (key, new, value, old), LATERAL (SELECT key "
-         "FROM " +
-         table +
-         " WHERE key = w.key AND version = w.old FOR UPDATE SKIP LOCKED) AS free "
-         "WHERE t.key = ANY ($1) AND t.key = free.key AND t.version = w.old AND (SELECT " +
-         write_conditions() + ") RETURNING t.version";
-}
 
 template <class Number>
 Number number_in(std::string_view text) {
@@ -127,7 +61,7 @@ class PgStore final : public CasStore {
       return;
     }
     EarlyRead early = is_root ? std::exchange(early_, {}) : EarlyRead{};
-    call({read_text(table_.name(), is_root),
+    call({pg_read_text(table_.name(), is_root),
           is_root ? std::vector{key, early.key} : std::vector{key},
           is_root ? nullptr : "dex_lock_read"},
          [handler = std::move(handler),
@@ -158,8 +92,7 @@ class PgStore final : public CasStore {
       return;
     }
     const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
-    // A counter would repeat after a deletion.
-    Write write{std::move(change), std::to_string(random_() >> 1U), std::move(handler)};
+    Write write{std::move(change), new_version(), std::move(handler)};
     if (is_plain_update && !(updates_.empty() && pool_.has_free_connection())) {
       updates_.push_back(std::move(write));
       send_updates();
@@ -168,25 +101,61 @@ class PgStore final : public CasStore {
     }
   }
 
-  void list(const std::string& cursor, Handler<Page> handler) override {
+  [[nodiscard]] bool takes_batches() const override { return true; }
+
+  void read_batch(const std::vector<std::string>& keys,
+                  const Handler<std::vector<CasRead>>& handler) override {
     if (table_.name().empty()) {
-      find_table<Page>(
-          handler, [=, this] { list(cursor, handler); }, no_table());
+      find_table<std::vector<CasRead>>(
+          handler, [=, this] { read_batch(keys, handler); }, no_table());
       return;
     }
-    call({"SELECT key FROM " + table_.name() +
-              " WHERE key > $1 AND key < 'lock0' ORDER BY key LIMIT $2",
-          {cursor.empty() ? std::string(kCasLockPrefix) : cursor, std::to_string(kPgPageKeys)}},
-         [handler = std::move(handler)](const Result<PgOutcome>& rows) {
-           if (!succeeded(rows, handler)) {
+    call(pg_batch_read(table_.name(), keys), [handler](const Result<PgOutcome>& rows) {
+      if (succeeded(rows, handler)) {
+        handler(pg_values_in(*rows));
+      }
+    });
+  }
+
+  void write_batch(const std::vector<CasWrite>& changes,
+                   const Handler<std::vector<CasWritten>>& handler) override {
+    if (table_.name().empty()) {
+      find_table<std::vector<CasWritten>>(
+          handler, [=, this] { write_batch(changes, handler); }, no_table());
+      return;
+    }
+    PgBatch rows;
+    std::vector<std::pair<std::string, std::string>> versions;
+    for (const CasWrite& change : changes) {
+      rows.add(change, versions.emplace_back(change.key, new_version()).second);
+    }
+    call(std::move(rows).statement(table_.name()),
+         [this, handler, versions = std::move(versions)](const Result<PgOutcome>& done) {
+           if (const auto error = write_error(done)) {
+             handler(std::unexpected(*error));
              return;
            }
-           Page page;
-           for (int row = 0; row < rows->rows(); ++row) {
-             page.keys.push_back(rows->at(row, 0));
+           const std::set<std::string> keys = pg_column(*done, 0);
+           std::vector<CasWritten> written;
+           written.reserve(versions.size());
+           for (const auto& [key, version] : versions) {
+             written.push_back(keys.contains(key) ? CasWritten(version) : std::nullopt);
            }
-           page.next = page.keys.size() == kPgPageKeys ? page.keys.back() : "";
-           handler(std::move(page));
+           handler(std::move(written));
+         });
+  }
+
+  void list(const CasRange& range, Handler<Page> handler) override {
+    if (table_.name().empty()) {
+      find_table<Page>(
+          handler, [=, this] { list(range, handler); }, no_table());
+      return;
+    }
+    call(pg_listing(table_.name(), range),
+         [range, handler = std::move(handler)](const Result<PgOutcome>& rows) {
+           if (succeeded(rows, handler)) {
+             handler(pg_page_in(*rows, range));
+           }
          });
   }
 
@@ -282,17 +251,28 @@ class PgStore final : public CasStore {
     return change.is_news && !change.mailboxes.empty();
   }
 
+  // A counter would repeat after a deletion.
+  std::string new_version() { return std::to_string(random_() >> 1U); }
+
+  // Returns nothing if the write has been confirmed, or has lost a race.
+  [[nodiscard]] std::optional<Error> write_error(const Result<PgOutcome>& done) const {
+    if (done && done->error_code() == kPgSerializationFailure) {
+      return std::nullopt;
+    }
+    if (done && health_.lacks_standby() &&
+        (!done->warning.empty() || done->error_code() == kPgLockTimeout)) {
+      return Error{Errc::no_quorum, kPgMissingStandby};
+    }
+    return done && !done->warning.empty() ? pg_unconfirmed_commit(done->warning)
+                                          : pg_error_of(done);
+  }
+
   void report(Write& write, const Result<PgOutcome>& done) const {
-    if (done && done->error_code() == "40001") {
-      write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
-    } else if (done && health_.lacks_standby() &&
-               (!done->warning.empty() || done->error_code() == kPgLockTimeout)) {
-      write.handler(fail(Errc::no_quorum, kPgMissingStandby));
-    } else if (done && !done->warning.empty()) {
-      write.handler(std::unexpected(pg_unconfirmed_commit(done->warning)));
-    } else if (succeeded(done, write.handler)) {
-      write.handler(done->has_affected_rows() ? CasWritten(std::move(write.version))
-                                              : std::nullopt);
+    if (const auto error = write_error(done)) {
+      write.handler(std::unexpected(*error));
+    } else {
+      const bool is_written = done->error_code().empty() && done->has_affected_rows();
+      write.handler(is_written ? CasWritten(std::move(write.version)) : std::nullopt);
     }
   }
 
@@ -335,24 +315,17 @@ class PgStore final : public CasStore {
     if (batch.size() == 1) {
       return statement_of(std::move(batch.front().change), batch.front().version);
     }
-    std::vector<std::string> values{"{}", wal_prefix(batch.front().change.timeline), "{}", "{}",
-                                    "{}"};
+    PgBatch rows;
     for (const Write& write : batch) {
-      append_element(values[0], write.change.key);
-      append_element(values[2], write.version);
-      append_element(values[3], *write.change.text);
-      append_element(values[4], write.change.version);
+      rows.add(write.change, write.version);
     }
-    return {batch_update_text(table_.name()), std::move(values), "dex_lock_batch"};
+    return std::move(rows).statement(table_.name(), "dex_lock_batch");
   }
 
   // An update that a batch did not apply is sent again alone, because it may have been skipped.
   void report_batch(std::vector<Write> batch, const Result<PgOutcome>& done) {
     const bool may_have_skipped = batch.size() > 1 && done && done->error_code().empty();
-    std::set<std::string> written;
-    for (int row = 0; may_have_skipped && row < done->rows(); ++row) {
-      written.insert(done->at(row, 0));
-    }
+    const auto written = may_have_skipped ? pg_column(*done, 1) : std::set<std::string>();
     for (Write& write : batch) {
       may_have_skipped && !written.contains(write.version) ? send_alone(std::move(write))
                                                            : report(write, done);
@@ -370,13 +343,13 @@ class PgStore final : public CasStore {
   }
 
   [[nodiscard]] PgStatement statement_of(CasWrite&& change, const std::string& version) {
-    static const std::string kIf = write_conditions();
+    static const std::string kIf = pg_write_conditions();
     const std::string& table = table_.name();
     if (update_text_.empty()) {
       update_text_ = "UPDATE " + table +
                      " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " + kIf;
     }
-    const std::string timeline = wal_prefix(change.timeline);
+    const std::string timeline = pg_wal_prefix(change.timeline);
     if (!change.text) {
       return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + kIf,
               {change.key, timeline, change.version}};

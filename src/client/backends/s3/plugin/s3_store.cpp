@@ -58,7 +58,8 @@ class S3Store final : public CasStore, private Bucket {
     }
   }
 
-  void list(const std::string& cursor, Handler<Page> handler) override {
+  void list(const CasRange& range, Handler<Page> handler) override {
+    const std::string cursor = range.cursor;
     S3Request request{
         .query = {{"list-type", "2"}, {"prefix", prefix_ + std::string(kCasLockPrefix)}}};
     if (!cursor.empty()) {

@@ -1,0 +1,52 @@
+// The SQL with which the adapter reads, lists and writes the table, and the results of that SQL.
+//
+// Threads: pure functions and plain values.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/backends/cas/rules/store.hpp"
+#include "client/backends/postgresql/plugin/pg_connection.hpp"
+
+namespace dexlock {
+
+// Every write has these conditions. They expect pg_wal_prefix() in $2.
+[[nodiscard]] std::string pg_write_conditions();
+// Returns the start of the names of the timeline's WAL files.
+[[nodiscard]] std::string pg_wal_prefix(std::uint32_t timeline);
+
+// This reads the key in $1. The root is read together with the key in $2.
+[[nodiscard]] std::string pg_read_text(const std::string& table, bool is_root);
+
+[[nodiscard]] PgStatement pg_batch_read(const std::string& table,
+                                        const std::vector<std::string>& keys);
+[[nodiscard]] std::vector<CasRead> pg_values_in(const PgOutcome& rows);
+
+[[nodiscard]] PgStatement pg_listing(const std::string& table, const CasRange& range);
+[[nodiscard]] CasStore::Page pg_page_in(const PgOutcome& rows, const CasRange& range);
+
+// Collects writes that all create, all update or all delete, on one timeline.
+class PgBatch {
+ public:
+  void add(const CasWrite& change, const std::string& new_version);
+  // The statement returns the key and the version of each row that it has changed. It skips locked
+  // rows, so batches cannot deadlock, and a blocked row does not delay the others.
+  [[nodiscard]] PgStatement statement(const std::string& table, const char* name = nullptr) &&;
+
+ private:
+  enum class Kind { creation, update, deletion };
+
+  Kind kind_ = Kind::update;
+  std::uint32_t timeline_ = 0;
+  std::string keys_ = "{}";
+  std::string new_versions_ = "{}";
+  std::string texts_ = "{}";
+  std::string old_versions_ = "{}";
+};
+
+[[nodiscard]] std::set<std::string> pg_column(const PgOutcome& rows, int column);
+
+}  // namespace dexlock
