@@ -103,6 +103,11 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
         return fail(Errc::bad_config, "the URL has lock_schema twice; remove one of them");
       }
       address.lock_schema = *schema;
+    } else if (name == "lock_schema_check") {
+      if (parameter != "lock_schema_check=strict") {
+        return fail(Errc::bad_config, "lock_schema_check can only be strict; correct or remove it");
+      }
+      address.is_strict = true;
     } else if (settings_in("postgresql://?" + parameter)) {
       address.url += (address.url.contains('?') ? '&' : '?') + parameter;
     } else {
@@ -112,6 +117,9 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
         name.contains('%')) {
       ++after_secret;
     }
+  }
+  if (address.is_strict && address.lock_schema.empty()) {
+    return fail(Errc::bad_config, "lock_schema_check needs lock_schema; add that to the URL");
   }
   const auto settings = settings_in(address.url);
   if (!settings) {

@@ -144,6 +144,14 @@ TEST(StoreUrl, AcceptsALongTokenAndAlwaysShowsTheSchema) {
       "postgresql://db/app?lock_schema=a");
 }
 
+TEST(StoreUrl, TheCheckOfTheSchemaReachesOnlyTheAdapter) {
+  const std::string url = "postgresql://db/app?lock_schema=a";
+  const ServerEntry strict = entry(url + "&lock_schema_check=strict");
+  EXPECT_EQ(strict.address, url + "&lock_schema_check=strict");
+  EXPECT_EQ(strict.shown, url);
+  EXPECT_EQ(strict.backend->place(strict, {}).key, strict.backend->place(entry(url), {}).key);
+}
+
 TEST(StoreUrl, HidesThePasswordOfAUrlThatWasGivenAsADirectory) {
   constexpr const char* kUrl = "postgresql://app:sesame@db/app";
   EXPECT_THAT(load_config({.explicit_dir = kUrl}).error().text, HasSubstr("app:***@db"));
