@@ -13,8 +13,8 @@ namespace dexlock {
 namespace {
 
 // The same number twice: who reads in the middle of a change finds two.
-constexpr int kDigits = 20;
-constexpr std::size_t kLine = kDigits + 1;
+constexpr int kDeadlineDigits = 20;
+constexpr std::size_t kLine = kDeadlineDigits + 1;
 constexpr int kReadsMax = 100;
 
 std::unexpected<Error> no_deadline() { return fail(Errc::io, "the lock is no longer held"); }
@@ -32,7 +32,7 @@ Result<DeadlineFile> DeadlineFile::create() {
 }
 
 void DeadlineFile::set(std::chrono::nanoseconds deadline) const {
-  const std::string line = fmt::format("{:0{}}\n", deadline.count(), kDigits);
+  const std::string line = fmt::format("{:0{}}\n", deadline.count(), kDeadlineDigits);
   for (const off_t at : {off_t{0}, static_cast<off_t>(kLine)}) {
     static_cast<void>(::pwrite(file_.fd(), line.data(), line.size(), at));
   }
@@ -53,8 +53,9 @@ Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
     const std::string_view first(text.data(), kLine);
     const std::string_view second(text.data() + kLine, kLine);
     std::int64_t deadline = 0;
-    const auto [end, error] = std::from_chars(first.data(), first.data() + kDigits, deadline);
-    if (error != std::errc() || end != first.data() + kDigits || first.back() != '\n') {
+    const auto [end, error] =
+        std::from_chars(first.data(), first.data() + kDeadlineDigits, deadline);
+    if (error != std::errc() || end != first.data() + kDeadlineDigits || first.back() != '\n') {
       return no_deadline();
     }
     if (first == second) {
