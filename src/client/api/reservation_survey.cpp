@@ -12,6 +12,7 @@
 #include "client/api/availability_verdict.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/cluster_switch.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "client/runtime/system_runtime.hpp"
