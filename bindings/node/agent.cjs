@@ -55,6 +55,7 @@ class Agent {
   #exit;
   #needsLocal;
   #namesGroup;
+  #namesSchema;
   /** @type {AgentEvent | undefined} */
   #refusal; // This is the answer to every request if the agent is too old for the settings.
   /** @type {Socket | null | undefined} */
@@ -76,6 +77,7 @@ class Agent {
     this.variables = settings ? undefined : new StartVariables();
     this.#needsLocal = settings?.env.DEXLOCK_LOCAL === "1";
     this.#namesGroup = (settings ? settings.env.DEXLOCK_AGENT_GROUP : process.env.DEXLOCK_GROUP) !== undefined;
+    this.#namesSchema = settings?.env.DEXLOCK_AGENT_LOCK_SCHEMA !== undefined;
     // Bun's pipes to a child cannot be detached from the event loop, so a program would never exit.
     if (process.versions.bun !== undefined) {
       throw new DexLockError(
@@ -108,7 +110,7 @@ class Agent {
     if (!isMainThread) {
       process.off("beforeExit", Agent.#reapAll).once("beforeExit", Agent.#reapAll);
     }
-    if (this.#needsLocal || this.#namesGroup) {
+    if (this.#needsLocal || this.#namesGroup || this.#namesSchema) {
       this.#input?.cork(); // An older agent would ignore the setting, and could use the wrong servers.
     }
     this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
@@ -315,6 +317,8 @@ class Agent {
       } else if (this.#namesGroup && !event.checks_group) {
         const setting = this.variables ? "DEXLOCK_GROUP" : "the option 'group'";
         this.#refuse(`${setting} needs a dex-lock program of version 0.8.0 or later; upgrade it`);
+      } else if (this.#namesSchema && !event.sets_schema) {
+        this.#refuse("the option 'lockSchema' needs a dex-lock program of version 0.8.0 or later; upgrade it");
       } else {
         this.#input?.uncork();
         this.variables?.watch(event.variables ?? []);

@@ -15,6 +15,12 @@ export interface ClientOptions {
   stateDir?: string;
   /** The ID of the group that the servers must belong to, as `dex-lock doctor` prints it. */
   group?: string;
+  /**
+   * The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get the same locks as with
+   * `?lock_schema=NAME` in the URL, and all clients must use the same schema. Requests are rejected if the store is not
+   * PostgreSQL, if the URL names another schema, or if they would create a second table while the search path has one.
+   */
+  lockSchema?: string;
   /** Variables for this client only, such as PGPASSFILE, AWS_PROFILE or KUBECONFIG. */
   env?: Readonly<Record<string, string>>;
 }

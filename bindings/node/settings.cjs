@@ -10,7 +10,7 @@ const {DexLockError} = require("./errors.cjs");
 
 const OPTION_OF_VARIABLE = new Map([
   ["DEXLOCK_SERVERS", "servers"], ["DEXLOCK_CONF", "configDir"], ["DEXLOCK_LOCAL", "local"], ["DEXLOCK_STATE", "stateDir"],
-  ["DEXLOCK_GROUP", "group"],
+  ["DEXLOCK_GROUP", "group"], ["DEXLOCK_AGENT_LOCK_SCHEMA", "lockSchema"],
 ]);
 const OPTIONS = [...OPTION_OF_VARIABLE.values(), "env"];
 
@@ -72,7 +72,7 @@ function environmentWith(given = {}) {
   }
   const replaced = Object.keys(given).map(awsGroup).filter(Boolean);
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) =>
-    !/^DEXLOCK_(SERVERS|CONF|LOCAL|GROUP|AGENT_GROUP)$/.test(name) && !replaced.includes(awsGroup(name))));
+    !/^DEXLOCK_(SERVERS|CONF|LOCAL|GROUP|AGENT_GROUP|AGENT_LOCK_SCHEMA)$/.test(name) && !replaced.includes(awsGroup(name))));
   for (const [name, value] of Object.entries(given)) {
     if (!/^[^=\0]+$/.test(name)) {
       throw badOptions("a name in 'env' is empty or contains '=' or NUL; write {NAME: value}");
@@ -132,6 +132,9 @@ function readSettings(given) {
   }
   if ("group" in options) {
     env.DEXLOCK_AGENT_GROUP = requiredText("the option 'group'", options.group);
+  }
+  if ("lockSchema" in options) {
+    env.DEXLOCK_AGENT_LOCK_SCHEMA = requiredText("the option 'lockSchema'", options.lockSchema);
   }
   const {local = false} = options;
   if (typeof local !== "boolean") {

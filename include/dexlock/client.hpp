@@ -1,7 +1,7 @@
 // A Client takes locks on the lock servers that you name. Start reading here: this header includes
 // everything that an application needs.
 //
-//   auto client = dexlock::Client::connect({.servers = database_url});
+//   auto client = dexlock::Client::connect({.servers = database_url}, {.lock_schema = "locks"});
 //   if (!client) return report(client.error().text);
 //   auto lease = client->acquire({.name = "migrate", .wait = std::chrono::minutes(10)});
 //   if (!lease) return report(lease.error().text);
@@ -75,6 +75,18 @@ struct ClientOptions {
   Text state_dir{};
 };
 
+// These options are a separate argument of Client::connect(), because programs that were linked
+// with an earlier version depend on the size of ClientOptions.
+struct ExtraClientOptions {
+  // The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
+  // the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
+  // Requests fail with bad_config instead of creating a second table if the search path has one.
+  ClientOptions::Text lock_schema{};
+  // The group that the servers must belong to, by the ID that `dex-lock doctor` prints. Requests
+  // fail with bad_config if the servers are empty or belong to another group.
+  ClientOptions::Text group{};
+};
+
 // A Client keeps its connections open, so create it once and reuse it. Copies are cheap and share
 // the connections. Destroying a Client never releases a lock: its leases, observers and pending
 // calls continue, and the connections close after the last of them.
@@ -94,8 +106,11 @@ class DEXLOCK_API Client {
   // own variables and files at any time, so write a complete URL, with absolute paths in it.
   [[nodiscard]] static Result<Client> connect(const ClientOptions& options);
 
-  // Also names the group that the servers must belong to, by the ID that `dex-lock doctor` prints.
-  // Requests fail with bad_config if the servers are empty or belong to another group.
+  // Also takes the PostgreSQL schema, the group, or both.
+  [[nodiscard]] static Result<Client> connect(const ClientOptions& options,
+                                              const ExtraClientOptions& extra);
+
+  // This is short for `connect(options, {.group = group})`.
   [[nodiscard]] static Result<Client> connect(const ClientOptions& options,
                                               const ClientOptions::Text& group);
 

@@ -207,7 +207,17 @@ test("a client checks its own group and no other", async (t) => {
   assert.throws(() => new Client({servers, group: undefined}), {code: "bad_config"});
 });
 
-test("an agent that would ignore `local` or `group` receives no request", async (t) => {
+test("a schema needs PostgreSQL, and is not inherited", async (t) => {
+  const servers = `dir:${newDirectory()}/store`;
+  process.env.DEXLOCK_AGENT_LOCK_SCHEMA = "other";
+  const plain = open(t, servers);
+  delete process.env.DEXLOCK_AGENT_LOCK_SCHEMA;
+  await (await plain.lock("x")).release();
+  await assert.rejects(open(t, {servers, lockSchema: "locks"}).lock("x"), /only applies to PostgreSQL/);
+  assert.throws(() => new Client({servers, lockSchema: undefined}), {code: "bad_config"});
+});
+
+test("an agent that would ignore `local`, `group` or `lockSchema` receives no request", async (t) => {
   const old = join(newDirectory(), "dex-lock");
   writeFileSync(old, `#!/bin/bash
     read -rt 0.2 && touch "$0.asked"
@@ -218,5 +228,7 @@ test("an agent that would ignore `local` or `group` receives no request", async 
   await assert.rejects(client.lock("x"), {code: "bad_config", message: /newer than 0.2.0/});
   const named = open(t, {...onServers(), group: "abc", env: {DEXLOCK_PROGRAM: old}});
   await assert.rejects(named.lock("x"), {code: "bad_config", message: /0.8.0 or later/});
+  const inSchema = open(t, {...onServers(), lockSchema: "locks", env: {DEXLOCK_PROGRAM: old}});
+  await assert.rejects(inSchema.lock("x"), {code: "bad_config", message: /'lockSchema' needs .* 0.8.0 or later/});
   assert.ok(!existsSync(`${old}.asked`));
 });

@@ -27,7 +27,7 @@ class Client(Calls):
     def __init__(self, servers: Union[str, Sequence[str]] = OMITTED, *,
                  config_dir: Union[str, os.PathLike[str]] = OMITTED, local: bool = False,
                  state_dir: Union[str, os.PathLike[str]] = OMITTED, env: Optional[Mapping[str, str]] = None,
-                 group: str = OMITTED) -> None:
+                 group: str = OMITTED, lock_schema: str = OMITTED) -> None:
         """Pass `servers`, `config_dir` or `local`. None or an empty value raises Error. No server is contacted yet.
 
         servers      The lock servers, as in DEXLOCK_SERVERS or as a list.
@@ -36,8 +36,12 @@ class Client(Calls):
         state_dir    The directory for this host's saved state and local locks.
         env          Environment variables for this client alone, such as PGPASSWORD, AWS_PROFILE or KUBECONFIG.
         group        The ID of the group that the servers must belong to, as `dex-lock doctor` prints it.
+        lock_schema  The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
+                     the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
+                     Requests raise Error if the store is not PostgreSQL, if the URL names another schema, or if they
+                     would create a second table while the search path has one.
         """
-        self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env, group))
+        self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env, group, lock_schema))
 
     if TYPE_CHECKING:  # Type checkers then know the options.
         lock: Type[Lock]

@@ -41,6 +41,9 @@ def choose_program(settings: Optional[Settings] = None) -> Program:
     if names_group and not (_probe(program.path) or {}).get("checks_group"):
         raise Error("%s needs a dex-lock program of version 0.8.0 or later; upgrade %s"
                     % ("DEXLOCK_GROUP" if settings is None else "the option group", program.path), "bad_config")
+    if "DEXLOCK_AGENT_LOCK_SCHEMA" in dict(settings or ()) and not (_probe(program.path) or {}).get("sets_schema"):
+        raise Error("the option lock_schema needs a dex-lock program of version 0.8.0 or later; upgrade "
+                    + program.path, "bad_config")
     return program
 
 

@@ -9,10 +9,10 @@ from ._errors import Error
 from ._handlers import reraise_if_from_handler
 
 SELECTING = {"DEXLOCK_SERVERS": "servers", "DEXLOCK_CONF": "config_dir", "DEXLOCK_LOCAL": "local"}
-_GROUP_VARIABLES = ("DEXLOCK_GROUP", "DEXLOCK_AGENT_GROUP")
+_NARROWING = {"DEXLOCK_GROUP": "group", "DEXLOCK_AGENT_GROUP": "group", "DEXLOCK_AGENT_LOCK_SCHEMA": "lock_schema"}
 _REFUSED_IN_ENV = {
-    **{name: "pass the option " + option for name, option in {**SELECTING, "DEXLOCK_STATE": "state_dir"}.items()},
-    **dict.fromkeys(_GROUP_VARIABLES, "pass the option group"),
+    **{name: "pass the option " + option
+       for name, option in {**SELECTING, **_NARROWING, "DEXLOCK_STATE": "state_dir"}.items()},
     "DEXLOCK_AS": "pass reservation_key to each lock",
     "DEXLOCK_PROGRAM": "set it in the environment of this program",
 }
@@ -40,7 +40,7 @@ class Settings(FrozenSet[Tuple[str, str]]):
         replaced = {_aws_group(name) for name, _ in self} - {None}
         inherited = {name: value for name, value in current_environment().items()
                      if name.startswith(_KEPT) and name not in SELECTING and name != "DEXLOCK_AS"
-                     and name not in _GROUP_VARIABLES and _aws_group(name) not in replaced}
+                     and name not in _NARROWING and _aws_group(name) not in replaced}
         return Settings({**inherited, **dict(self), "PWD": _working_directory()}.items())
 
     def environment(self) -> Dict[str, str]:
@@ -69,7 +69,7 @@ def current_environment() -> Dict[str, str]:
 
 
 def settings_of(servers: object, config_dir: object, local: object, state_dir: object, env: object,
-                group: object = OMITTED) -> Settings:
+                group: object = OMITTED, lock_schema: object = OMITTED) -> Settings:
     variables = {} if env is None else _variables(env)
     variables["DEXLOCK_AGENT_CLIENT"] = "1"  # These servers are deliberate, and do not apply to the user's commands.
     if servers is not OMITTED:
@@ -80,6 +80,8 @@ def settings_of(servers: object, config_dir: object, local: object, state_dir: o
         variables["DEXLOCK_STATE"] = _path("state_dir", state_dir)
     if group is not OMITTED:
         variables["DEXLOCK_AGENT_GROUP"] = _text("group", group)
+    if lock_schema is not OMITTED:
+        variables["DEXLOCK_AGENT_LOCK_SCHEMA"] = _text("lock_schema", lock_schema)
     if not isinstance(local, bool):
         raise _refusal("local must be True or False")
     if local:

@@ -233,13 +233,23 @@ atexit.register(lambda: print([lock.store_value("still held") for lock in held])
             pass
         self.assertRaisesRegex(dexlock.Error, "group is empty", dexlock.Client, servers, group=None)
 
-    def test_a_group_is_refused_with_an_agent_that_would_ignore_it(self):
+    def test_a_group_or_schema_is_refused_with_an_agent_that_would_ignore_it(self):
         program = self.place / "old-agent"
         program.write_text("""#!/bin/sh\necho '{"event":"hello","protocol":1,"version":"0.7.0"}'\n""")
         program.chmod(0o755)
         os.environ["DEXLOCK_PROGRAM"] = str(program)
         client = self.client(config_dir=self.place, group="abc")
         self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", client.lock("x").acquire)
+        client = self.client(config_dir=self.place, lock_schema="locks")
+        self.assertRaisesRegex(dexlock.Error, "lock_schema needs .* 0.8.0 or later", client.lock("x").acquire)
+
+    def test_a_schema_needs_postgresql_and_is_not_inherited(self):
+        servers = "dir:%s/store" % self.place
+        with mock.patch.dict(os.environ, DEXLOCK_AGENT_LOCK_SCHEMA="other"), self.client(servers).lock("x"):
+            pass
+        refused = self.client(servers, lock_schema="locks").lock("x")
+        self.assertRaisesRegex(dexlock.Error, "only applies to PostgreSQL", refused.acquire)
+        self.assertRaisesRegex(dexlock.Error, "lock_schema is empty", dexlock.Client, servers, lock_schema=None)
 
     def test_the_fixture_of_the_readme_gives_each_test_its_own_locks(self):
         names = {}

@@ -85,7 +85,8 @@ std::string hello_event(const std::string& version, const std::vector<std::strin
       .add("protocol", kProtocol)
       .add("version", version)
       .add("pid", ::getpid())
-      .add("checks_group", true);
+      .add("checks_group", true)
+      .add("sets_schema", true);
   if (!variables.empty()) {
     hello.add_json("variables", json_strings(variables));
   }

@@ -89,11 +89,18 @@ std::shared_ptr<const LeaseContext> with_this_holder(ClientContext context) {
 
 Result<Client> Client::connect() { return ClientState::connect(standard_config_places()); }
 
-Result<Client> Client::connect(const ClientOptions& options) { return connect(options, {}); }
+Result<Client> Client::connect(const ClientOptions& options) {
+  return connect(options, ExtraClientOptions());
+}
 
 Result<Client> Client::connect(const ClientOptions& options, const ClientOptions::Text& group) {
+  return connect(options, ExtraClientOptions{.group = group});
+}
+
+Result<Client> Client::connect(const ClientOptions& options, const ExtraClientOptions& extra) {
   TRY_ASSIGN(auto places, places_of_client(options));
-  places.group = group;
+  places.group = extra.group;
+  places.lock_schema = extra.lock_schema;
   return ClientState::connect(places);
 }
 

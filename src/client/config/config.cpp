@@ -17,6 +17,7 @@
 #include "base/try.hpp"
 #include "client/backends/etcd/rules/etcd_sight.hpp"
 #include "client/backends/local/local_backend.hpp"
+#include "client/backends/postgresql/schema_option.hpp"
 #include "client/backends/postgresql/store_url.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/config/config_places.hpp"
@@ -500,12 +501,13 @@ std::string single_server_warning(const ServerEntry& server) {
 }
 
 Result<Config> load_config(const ConfigPlaces& places) {
-  if (places.local) {
-    return local_config(places);
+  TRY_ASSIGN(auto config, places.local ? local_config(places) : first_config(places));
+  if (places.misnamed && !places.local) {
+    config.warnings.push_back(*places.misnamed);
   }
-  auto config = first_config(places);
-  if (config && places.misnamed) {
-    config->warnings.push_back(*places.misnamed);
+  if (places.lock_schema) {
+    TRY_ASSIGN(config.servers.front(),
+               with_lock_schema(config.servers.front(), *places.lock_schema));
   }
   return config;
 }

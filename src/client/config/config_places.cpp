@@ -185,6 +185,9 @@ ConfigPlaces standard_config_places() {
   if (const char* group = std::getenv(places.of_client ? "DEXLOCK_AGENT_GROUP" : "DEXLOCK_GROUP")) {
     places.group = group;
   }
+  if (const char* schema = places.of_client ? std::getenv("DEXLOCK_AGENT_LOCK_SCHEMA") : nullptr) {
+    places.lock_schema = schema;
+  }
   places.misnamed = places.of_client ? std::nullopt : misnamed_variable_text();
   return places;
 }

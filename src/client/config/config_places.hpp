@@ -36,6 +36,7 @@ struct ConfigPlaces {
   bool of_client = false;
   std::optional<std::filesystem::path> state_dir{};  // This replaces $DEXLOCK_STATE.
   std::optional<std::string> group{};                // $DEXLOCK_GROUP, or the Client's option.
+  std::optional<std::string> lock_schema{};          // Only a Client has this option.
 };
 
 // $DEXLOCK_CONF; conf/ beside the directory of the running program; $XDG_CONFIG_HOME/dex-lock or

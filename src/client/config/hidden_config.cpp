@@ -47,7 +47,8 @@ bool selects_other_locks(const std::filesystem::path& dir, const ConfigPlaces& p
 std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places, const Config& used,
                                                 const StatePath& state_dir) {
   std::vector<std::string> warnings;
-  if (places.explicit_dir || used.embedded_default) {
+  // No other file can change which locks a PostgreSQL URL with a schema selects.
+  if (places.explicit_dir || used.embedded_default || (places.servers && places.lock_schema)) {
     return warnings;
   }
   bool is_hidden = false;

@@ -84,6 +84,19 @@ TEST_F(ClientTest, ChecksItsGroupEvenIfAnotherClientIsConnected) {
   EXPECT_EQ(code_of(Client::connect({.local = true}, id)), Errc::bad_config);
 }
 
+TEST_F(ClientTest, RefusesASchemaThatItCannotApply) {
+  const auto refusal = [](const ClientOptions& options, const char* schema) {
+    const auto client = Client::connect(options, {.lock_schema = schema});
+    EXPECT_EQ(code_of(client), Errc::bad_config);
+    return client ? "" : client.error().text;
+  };
+  const ClientOptions named{.servers = "postgresql://app:secret@127.0.0.1:1/app?lock_schema=one"};
+  EXPECT_THAT(refusal({.local = true}, "locks"), HasSubstr("only applies to PostgreSQL"));
+  EXPECT_THAT(refusal(named, nullptr), HasSubstr("is empty"));
+  EXPECT_THAT(refusal(named, "two"), HasSubstr("names another schema"));
+  EXPECT_THAT(refusal(named, "two"), Not(HasSubstr("secret")));
+}
+
 TEST_F(ClientTest, RefusesSettingsThatNameNoLocksWithoutBlamingAVariable) {
   write("file", "");
   const std::vector<ClientOptions> cases{{},
