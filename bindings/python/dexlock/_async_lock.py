@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import inspect
 import time
@@ -16,6 +15,7 @@ from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold
+from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._outcome import has_left_thread_running, has_succeeded
 from ._turns import Turns

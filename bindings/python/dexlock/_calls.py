@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import time
 from typing import Any, Callable, List, Optional
@@ -12,6 +11,7 @@ from ._cleanup import Guard
 from ._errors import Error
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
+from ._lazy import asyncio
 
 USUAL_ANSWER_TIME = 5.0  # seconds
 PING_PERIOD = 0.25  # seconds

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 from typing import TYPE_CHECKING, Mapping, Optional, Sequence, Type, Union
 
@@ -10,6 +9,7 @@ from ._async_lock import AsyncLock
 from ._connection import Connection
 from ._election import ElectionCalls
 from ._last_job import JobCalls
+from ._lazy import asyncio
 from ._lock import Lock
 from ._reservations import ReservationCalls
 from ._rlock import RLock

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import collections
 from typing import AsyncGenerator, Deque, Iterator, NamedTuple, Optional
 
@@ -11,6 +10,7 @@ from ._calls import call_soon
 from ._cleanup import reference_to, watch
 from ._connection import Connected
 from ._flag import Flag
+from ._lazy import asyncio
 
 
 class Leader(NamedTuple):

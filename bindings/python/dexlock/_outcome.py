@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-import asyncio
+import sys
 from typing import Optional
 
 from ._handlers import frames_of, is_from_handler
+from ._lazy import asyncio
 
 # An exit that passes through one of these modules may have been raised by another greenlet, callback or task.
 _EVENT_LOOPS = ("gevent", "eventlet", "asyncio")
+
+
+def _is_cancellation(error: BaseException) -> bool:
+    return "asyncio" in sys.modules and isinstance(error, asyncio.CancelledError)
 
 
 def is_clean_exit(error: Optional[BaseException]) -> bool:
@@ -33,7 +38,7 @@ def is_interruption(error: Optional[BaseException]) -> bool:
     while error is not None and id(error) not in seen:
         if isinstance(error, KeyboardInterrupt) or is_from_handler(error):
             return True
-        if isinstance(error, asyncio.CancelledError) and has_exited:
+        if has_exited and _is_cancellation(error):
             return True
         if isinstance(error, SystemExit) and any([
                 str(frame.f_globals.get("__name__")).partition(".")[0] in _EVENT_LOOPS for frame in frames_of(error)]):
@@ -51,7 +56,7 @@ def has_left_thread_running(error: Optional[BaseException]) -> bool:
         if one is None or id(one) in seen:
             continue
         seen.add(id(one))
-        if isinstance(one, asyncio.CancelledError) and asyncio.threads.to_thread.__code__ in [
+        if _is_cancellation(one) and asyncio.threads.to_thread.__code__ in [
                 frame.f_code for frame in frames_of(one)]:
             return True
         pending += [one.__cause__, one.__context__]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import os
 import sys
@@ -11,6 +10,7 @@ from types import FrameType
 from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
 from ._green import current_thread
+from ._lazy import asyncio
 from ._settings import Settings
 
 # The same name stands for another lock on other servers.
@@ -42,7 +42,7 @@ def _pool_job(frame: Optional[FrameType]) -> Optional[object]:
 
 
 def current_owner() -> Owner:
-    loop = asyncio._get_running_loop()
+    loop = asyncio._get_running_loop() if "asyncio" in sys.modules else None
     task = None if loop is None else asyncio.current_task(loop)
     return Owner(os.getpid(), current_thread(), task, _pool_job(sys._getframe(1)))
 

@@ -60,3 +60,14 @@ class PackageTest(PlaceTest):
         program = "import site; site.addsitedir(%r); import dexlock; print(dexlock.__file__)" % str(target)
         found = subprocess.run([sys.executable, "-I", "-B", "-c", program], stdout=subprocess.PIPE, check=True)
         self.assertEqual(str(PACKAGE / "dexlock/__init__.py"), found.stdout.decode().strip())
+
+    def test_a_program_with_threads_does_not_import_asyncio(self) -> None:
+        program = self.python("""
+import sys, dexlock
+try:
+    with dexlock.RLock("x"), dexlock.Lock("y", record_outcome=True):
+        sys.exit(1)
+except SystemExit:
+    print("asyncio" in sys.modules)
+""")
+        self.assertEqual("False", self.said(program))
