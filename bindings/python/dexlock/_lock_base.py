@@ -241,12 +241,23 @@ class LockBase(Connected):
 
     def _waits_for_itself(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> bool:
         """Raises Deadlock if the caller would wait for itself indefinitely, or returns True if it may be refused."""
-        is_exclusive = not self._keys["shared"] and "of" not in self._keys
-        if wait is not None or not is_exclusive or not self._is_held_by(caller, blocks_thread):
+        if wait is not None or not self._is_held_by(caller, blocks_thread):
+            return False
+        hold = self._hold
+        if blocks_thread and not self._is_exclusive() and hold is not None and not hold.is_in_block:
+            # Released versions let another thread end this wait, which is a common way to use a semaphore.
+            _arguments.warn(self._second_acquisition("waits until another thread releases it"))
             return False
         if self._keys["once"] is None and self._keys["waiting_max"] is None:
             raise self._deadlock()
         return True
+
+    def _is_exclusive(self) -> bool:
+        return not self._keys["shared"] and "of" not in self._keys
+
+    def _second_acquisition(self, consequence: str) -> str:
+        return ("this thread or task already holds the lock %r through this object, and %s; an object has one holder "
+                "at a time, so create a lock object for each acquisition" % (self.name, consequence))
 
     def _on_busy(self, busy: Busy, waits_for_itself: bool) -> None:
         if waits_for_itself and type(busy) is Busy:
@@ -254,6 +265,8 @@ class LockBase(Connected):
             raise self._deadlock() from None
 
     def _deadlock(self) -> Deadlock:
+        if not self._is_exclusive():
+            return Deadlock(self._second_acquisition("would wait for itself indefinitely"))
         return Deadlock("this thread or task already holds the lock %r and would wait for itself indefinitely; "
                         "release it first, or use dexlock.RLock in both places" % self.name)
 
@@ -269,7 +282,7 @@ class LockBase(Connected):
         claim = self._claim
         if claim is not None and claim.owner.is_blocked_by(caller, blocks_thread):
             return True
-        if not is_any_held():
+        if not self._is_exclusive() or not is_any_held():
             return False
         keys = self._keys
         held = [is_held_by_waiter((self._connection.settings, name), caller, blocks_thread)

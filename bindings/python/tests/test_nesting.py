@@ -5,6 +5,7 @@ import json
 import signal
 import subprocess
 import threading
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import dexlock
@@ -28,6 +29,32 @@ class NestingTest(PlaceTest):
             dexlock.Lock("s").acquire()
         with lock:
             pass
+
+    def test_a_second_acquisition_through_a_shared_or_semaphore_object_is_an_error(self):
+        async def twice(lock):
+            async with lock:
+                with self.assertRaisesRegex(dexlock.Deadlock, "a lock object for each acquisition"):
+                    await lock.acquire()
+                await lock.check()
+
+        for options in {"shared": True}, {"of": 5}:
+            with self.subTest(options):
+                with dexlock.Lock("x", **options) as lock:
+                    self.assertRaisesRegex(dexlock.Deadlock, "a lock object for each acquisition", lock.acquire)
+                    self.assertFalse(lock.acquire(blocking=False))
+                    lock.check()
+                asyncio.run(twice(dexlock.AsyncLock("x", **options)))
+
+    def test_a_second_call_of_acquire_warns_and_waits_for_a_release_by_another_thread(self):
+        semaphore = dexlock.Lock("x", of=5)
+        semaphore.acquire()
+        first = semaphore.token
+        with warnings.catch_warnings(record=True) as caught, ThreadPoolExecutor() as pool:
+            warnings.simplefilter("always")
+            pool.submit(eventually, lambda: caught).add_done_callback(lambda _: semaphore.release())
+            self.assertTrue(semaphore.acquire())
+        self.assertIn("a lock object for each acquisition", str(caught[0].message))
+        self.assertGreater(semaphore.token, first)
 
     def test_a_task_may_wait_for_another_task_but_not_for_itself(self):
         async def main():
