@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
+from ._anyio import request_spare_thread
 from ._claim import Claim, Scope, anchored, scope_of_block
 from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
@@ -179,6 +180,7 @@ class Lock(LockBase):
         waits_for_itself = self._waits_for_itself(wait, claim.owner, blocks_thread=True)
         wait = SELF_WAIT if waits_for_itself else wait
         began = time.monotonic()
+        spare_thread = request_spare_thread(claim.owner.thread)
         try:
             self._turns.join(claim)
             while self._turns.first() is not claim:
@@ -187,6 +189,9 @@ class Lock(LockBase):
         except Busy as busy:
             self._on_busy(busy, waits_for_itself)
             raise
+        finally:
+            if spare_thread is not None:
+                spare_thread.cancel()
 
     def _ask(self, claim: Claim, wait: Optional[float]) -> None:
         settled = Flag()

@@ -9,6 +9,7 @@ import weakref
 from types import FrameType
 from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
+from ._anyio import current_series
 from ._green import current_thread
 from ._lazy import asyncio
 from ._settings import Settings
@@ -19,7 +20,7 @@ FullName = Tuple[Optional[Settings], str]
 
 class Owner(NamedTuple):
     process: int
-    thread: object
+    thread: object  # This is a thread, a greenlet, or a series of jobs in AnyIO's pool.
     task: Optional[object]
     pool_job: Optional[object]  # The jobs of a thread pool are separate owners, although they share threads.
 
@@ -44,7 +45,7 @@ def _pool_job(frame: Optional[FrameType]) -> Optional[object]:
 def current_owner() -> Owner:
     loop = asyncio._get_running_loop() if "asyncio" in sys.modules else None
     task = None if loop is None else asyncio.current_task(loop)
-    return Owner(os.getpid(), current_thread(), task, _pool_job(sys._getframe(1)))
+    return Owner(os.getpid(), current_series() or current_thread(), task, _pool_job(sys._getframe(1)))
 
 
 def is_any_pool_job_running() -> bool:

@@ -17,6 +17,7 @@ import dexlock
 from dexlock import _connection
 
 PATIENCE = 120.0  # seconds; what takes milliseconds has failed by then on any machine
+DEBIAN_PYTHON = "/usr/bin/python3"  # Only this interpreter finds the frameworks that Debian installs.
 PACKAGE = pathlib.Path(__file__).resolve().parent.parent
 SERVER = PACKAGE.parents[1] / "tests/servers/native"
 

@@ -10,7 +10,7 @@ from typing import List
 
 import dexlock
 
-from place import PlaceTest, eventually
+from place import PATIENCE, PlaceTest, eventually, recipe
 
 
 class AsyncLockTest(PlaceTest, unittest.IsolatedAsyncioTestCase):
@@ -118,3 +118,20 @@ class AsyncLockTest(PlaceTest, unittest.IsolatedAsyncioTestCase):
             self.assertEqual(("host1:80", lock.token), await leaders.__anext__())
             self.assertEqual(("host1:80", lock.token, True), await dexlock.read_value_async("x"))
         await leaders.aclose()
+
+    async def test_the_tasks_of_the_semaphore_recipe_use_all_permits(self) -> None:
+        running, counts, is_full = set(), [], asyncio.Event()
+
+        async def download(url: int) -> None:
+            running.add(url)
+            counts.append(len(running))
+            if len(running) == 5:
+                is_full.set()
+            await is_full.wait()
+            running.remove(url)
+
+        with dexlock.Client(config_dir=self.place) as locks:
+            names = {"asyncio": asyncio, "locks": locks, "download": download}
+            exec(recipe("Use a semaphore in several tasks"), names)
+            await asyncio.wait_for(names["download_all"](range(8)), PATIENCE)
+        self.assertEqual((8, 5), (len(counts), max(counts)))

@@ -9,9 +9,7 @@ import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from place import PATIENCE, PlaceTest, eventually, recipe
-
-DEBIAN_PYTHON = "/usr/bin/python3"
+from place import DEBIAN_PYTHON, PATIENCE, PlaceTest, eventually, recipe
 
 # The application takes a lock while it is imported, before the server forks its workers.
 APPLICATION = """
