@@ -1,6 +1,11 @@
 // Processes rows on one host at a time, and checks before each row that the lock is still held.
 //
-// Install the dexlock package, then run: DATABASE_URL=postgresql://app@db/app node worker.mjs
+// Install the dexlock package, then run:
+//
+//   DATABASE_URL='postgresql://app@db/app?lock_schema=locks' node worker.mjs
+//
+// If the database already has locks, move the table before you add lock_schema. See
+// docs/postgresql.md#move-the-table-to-another-schema.
 
 import * as dexlock from "dexlock";
 

@@ -113,8 +113,27 @@ test("the recipe for ticks runs a job once for each due time", () => {
   assert.match(run("dex-lock", ["once", "sync"]), /2027-01-04T00:05:00Z/);
 });
 
+test("the recipes for permits and for the names of users work", () => {
+  const output = run(process.execPath, ["users.cjs"], {"users.cjs": `${recipe("Use a lock for each user")}
+    const locks = new (require("dexlock").Client)({configDir: process.env.DEXLOCK_CONF});
+    const urls = ["auth0|123", "auth0_123", "josé", "x".repeat(300), 7];
+    const all = new (require("node:events"))();
+    async function download(url) {
+      await locks.withLock(userLockName(url), {wait: 0}, () => new Promise((resolve) => {
+        if (all.once("running", resolve).listenerCount("running") === urls.length) all.emit("running");
+      }));
+    }
+    (async () => {
+      ${recipe("Use a semaphore in several tasks")}
+      console.log("all ran together");
+    })();
+  `});
+  assert.equal(output, "all ran together");
+});
+
 test("the workers of the cluster recipe take turns to migrate", () => {
-  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${recipe("A cluster")}
+  const inDirectory = recipe("A cluster").replace(', lockSchema: "locks"', ""); // A directory has no schemas.
+  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${inDirectory}
     async function migrate() {
       const fs = require("node:fs");
       if (!fs.existsSync("schema")) {

@@ -35,10 +35,10 @@ def eventually(true: Callable[[], Any]) -> None:
         time.sleep(0.02)
 
 
-def recipe(heading):
-    """Returns the first code block below this heading of the README."""
-    text = (PACKAGE / "README.md").read_text()
-    return re.search(r"### %s\n.*?```python\n(.*?)```" % heading, text, re.DOTALL).group(1)
+def recipe(heading: str, index: int = 0) -> str:
+    """Returns a code block below this heading of the README."""
+    section = (PACKAGE / "README.md").read_text().split("\n### %s\n" % heading)[1].split("\n##")[0]
+    return re.findall(r"```python\n(.*?)```", section, re.DOTALL)[index]
 
 
 class PlaceTest(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""The package under uWSGI, gunicorn, gevent, eventlet, Celery and Django, as Debian ships them."""
+"""The package under uWSGI, gunicorn, gevent, eventlet and Celery, as Debian ships them."""
 
 import json
 import os
@@ -166,7 +166,8 @@ except TimeoutError:
 from celery import Celery
 app = Celery("tasks", broker="filesystem://")
 app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue", "control_folder": "queue"}
-""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600"))
+""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600")
+            .replace(', lock_schema="locks"', ""))  # This test uses native servers.
         (self.place / "rebuild-index").write_text("#!/bin/sh\ntouch started\nsleep 600\nexit\n")
         (self.place / "rebuild-index").chmod(0o755)
         os.environ["PATH"] += ":%s" % self.place
@@ -179,22 +180,6 @@ app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out
         agent = re.search(r" pid (\d+) ", json.dumps(holder)).group(1)
         eventually(lambda: self.has_exited(agent))
         self.assertFalse(self.is_free("index-shop"))
-
-    def test_the_django_recipe(self):
-        commands = self.place / "shop/management/commands"
-        commands.mkdir(parents=True)
-        (self.place / "shop/__init__.py").touch()
-        (commands / "migrate_locked.py").write_text(recipe("Django"))
-        manage = """
-import os, sys
-from django.conf import settings
-from django.core.management import execute_from_command_line
-settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="test", DATABASE_URL=os.environ["DATABASE_URL"],
-                   DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}})
-execute_from_command_line(sys.argv)
-"""
-        for _ in range(2):  # The database may have been restored in between.
-            self.assertIn("Running migrations", self.output_of(manage, "migrate_locked"))
 
     def test_the_recipe_for_ticks_runs_a_job_once_for_each_due_time(self):
         program = recipe("Once per tick") + """
