@@ -3,6 +3,7 @@
 
 const {USUAL_ANSWER_TIME, agent} = require("./agent.cjs");
 const {AlreadyDone, DexLockError} = require("./errors.cjs");
+const {inspect} = require("./inspection.cjs");
 const {runJob} = require("./jobs.cjs");
 const {ASYNC_DISPOSE, Lock} = require("./lock.cjs");
 const {SharedAgent} = require("./pool.cjs");
@@ -75,6 +76,11 @@ class Client {
     }
     await held.release();
     return result;
+  }
+
+  /** @param {string} name */
+  inspect(name) {
+    return inspect(this.#useAgent, name);
   }
 
   /** @param {string} name */

@@ -4,6 +4,7 @@
 const {Client, defaultClient} = require("./client.cjs");
 const {AlreadyDone, Busy, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded} = require("./errors.cjs");
 
+const inspect = defaultClient.inspect.bind(defaultClient);
 const lastJob = defaultClient.lastJob.bind(defaultClient);
 const listReservations = defaultClient.listReservations.bind(defaultClient);
 const lock = defaultClient.lock.bind(defaultClient);
@@ -16,5 +17,5 @@ const withLock = defaultClient.withLock.bind(defaultClient);
 
 module.exports = {
   AlreadyDone, Busy, Client, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded,
-  lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
+  inspect, lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
 };

@@ -42,6 +42,7 @@ export class Client implements AsyncDisposable {
     work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result | undefined>;
   withLock<Result>(
     name: string, options: LockOptions, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
+  inspect(name: string): Promise<LockInfo>;
   readValue(name: string): Promise<StoredValue | null>;
   lastJob(name: string): Promise<LastJob | null>;
   /** The iteration ends when the client is closed. */
@@ -175,6 +176,46 @@ export function withLock<Result>(
   work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result | undefined>;
 export function withLock<Result>(
   name: string, options: LockOptions, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
+
+export interface WaiterInfo {
+  /** Describes the client as "user@host pid PID COMMAND". */
+  readonly who: string;
+  readonly shared: boolean;
+  /** `permits` and `of` are `null` unless the lock is a semaphore. */
+  readonly permits: number | null;
+  readonly of: number | null;
+}
+
+/** A holder that has crashed is listed until another client takes over. Durations are in milliseconds. */
+export interface HolderInfo extends WaiterInfo {
+  readonly token: number;
+  readonly timeout: number;
+  /** The time of the grant. Plain SSH servers do not keep it. */
+  readonly since: Date | null;
+  /** The store has received no renewal for this long. It knows that only of a sole holder. */
+  readonly silentFor: number | null;
+  /** No client has this lease. It covers one that the store may have forgotten, as after a failover. */
+  readonly standIn: boolean;
+}
+
+export interface LockInfo {
+  /** Is empty if no client holds the lock. */
+  readonly holders: HolderInfo[];
+  /** The first 64 or so, in the order of the queue. Plain SSH servers may not list them. */
+  readonly waiters: WaiterInfo[];
+  /** Includes the waiters that are not listed. */
+  readonly waiterCount: number;
+  readonly reservations: Reservation[];
+  /** Is `null` unless the lock grants nothing, as when it is frozen. */
+  readonly closed: string | null;
+}
+
+/**
+ * Returns the holders and waiters of a lock. It acquires nothing, and creates nothing in the store. The result may be
+ * outdated when you receive it, so use it for status pages and logs. Rejects with `NoMajority` if too few servers answer,
+ * and with a `DexLockError` if the lock is damaged or has moved, or if the store was reset or belongs to another group.
+ */
+export function inspect(name: string): Promise<LockInfo>;
 
 export interface StoredValue {
   readonly value: string;

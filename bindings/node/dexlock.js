@@ -4,5 +4,5 @@ import dexlock from "./dexlock.cjs";
 
 export const {
   AlreadyDone, Busy, Client, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded,
-  lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
+  inspect, lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
 } = dexlock;

@@ -54,10 +54,11 @@ const KINDS = {
   outcome_unknown: OutcomeUnknown,
 };
 
-// An agent of version 0.2.0 refuses these requests, which stand for the given features.
+// Older agents refuse these requests, which stand for the given features.
 const NEWER_REQUESTS = new Map([
   ["acquire_ordered", "order needs"],
   ["acquire_extended", "reservationKey (or DEXLOCK_AS), latest and recordOutcome need"],
+  ["inspect", "inspect() needs"],
   ["last_job", "lastJob() needs"],
   ["reserve", "reservations need"],
   ["unreserve", "reservations need"],
@@ -72,7 +73,8 @@ function checked(event) {
   if (event.event === "refused") {
     const unknown = /^line \d+: (?:no request is called|unknown request) "(\w+)"$/.exec(event.text);
     const feature = NEWER_REQUESTS.get(unknown?.[1] ?? "");
-    const text = feature ? `${feature} a dex-lock program newer than 0.2.0; upgrade it` : event.text;
+    const version = unknown?.[1] === "inspect" ? "0.7.0" : "0.2.0";
+    const text = feature ? `${feature} a dex-lock program newer than ${version}; upgrade it` : event.text;
     throw new (KINDS[event.error] ?? DexLockError)(text, event.error);
   }
   if (event.event === "ended") {

@@ -158,4 +158,4 @@ async function listReservations(useAgent, name) {
   return reservationsOf(name, await query(useAgent, {do: "list_reservations", name}));
 }
 
-module.exports = {listReservations, reserve, unreserve, unreserveAll};
+module.exports = {listReservations, reservationOf, reserve, unreserve, unreserveAll};

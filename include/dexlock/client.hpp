@@ -40,6 +40,7 @@
 #include "dexlock/error.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
+#include "dexlock/lock_info.hpp"
 #include "dexlock/outcome.hpp"
 #include "dexlock/reservation.hpp"
 #include "dexlock/value.hpp"
@@ -98,8 +99,9 @@ class DEXLOCK_API Client {
   // The default time limit of the calls that only read.
   static constexpr std::chrono::milliseconds kReadLimit{10'000};
 
-  // Checks the options, reads the configuration, and starts to connect in the background. It does
-  // not wait, so the first request reports a server that is down or a password that is wrong.
+  // Checks the options and reads the configuration. If this host has used the servers before, it
+  // also starts to connect in the background. It does not wait, so the first request reports a
+  // server that is down or a password that is wrong.
   //
   // The options and the configuration files are read only now. To change them, create another
   // Client. Each lease stays with the settings under which it was requested. A store may read its
@@ -146,6 +148,13 @@ class DEXLOCK_API Client {
   [[nodiscard]] Result<std::unique_ptr<Lease>> acquire_any(LeaseOptions options,
                                                            const std::vector<std::string>& names,
                                                            std::stop_token stop = {}) const;
+
+  // Returns the holders and waiters of a lock. It acquires nothing, and creates nothing in the
+  // store. A lock that has never been used is free. If the lock's state cannot be known, the call
+  // fails: with store_damaged for a damaged lock, with bad_config if the lock has moved, and with
+  // bad_config or no_quorum if the store was reset or belongs to another group.
+  [[nodiscard]] Result<LockInfo> inspect(const std::string& name,
+                                         std::chrono::milliseconds limit = kReadLimit) const;
 
   // Jobs
   //
@@ -230,6 +239,8 @@ class DEXLOCK_API Client {
                          Executor executor, Lease::Acquired done, std::stop_token stop = {}) const;
   void async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,
                          Executor executor, Lease::Acquired done, std::stop_token stop = {}) const;
+  void async_inspect(const std::string& name, Executor executor, Done<LockInfo> done,
+                     std::chrono::milliseconds limit = kReadLimit) const;
   void async_last_job(const std::string& name, Executor executor, Done<std::optional<LastJob>> done,
                       std::chrono::milliseconds limit = kReadLimit) const;
   void async_read_value(const std::string& name, Executor executor,

@@ -12,6 +12,7 @@ from ._client import Calls as _Calls, Client
 from ._election import Leader
 from ._errors import AlreadyDone, Busy, Deadlock, Error, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded
 from ._hold import Predecessor, Wanted
+from ._inspect import HolderInfo, LockInfo, WaiterInfo
 from ._last_job import LastJob
 from ._lock import Lock
 from ._reservations import Reservation
@@ -25,11 +26,13 @@ __all__ = [
     "OutcomeUnknown", "Predecessor", "RLock", "StoredValue", "Superseded", "Wanted", "observe", "observe_async",
     "read_value", "read_value_async", "LastJob", "Reservation", "last_job", "last_job_async", "list_reservations",
     "list_reservations_async", "reserve", "reserve_async", "unreserve", "unreserve_all", "unreserve_all_async",
-    "unreserve_async", "Client"
+    "unreserve_async", "Client", "HolderInfo", "LockInfo", "WaiterInfo", "inspect_async"
 ]
 
 # These functions, and locks without a client, use the servers that the environment selects.
 _default = _Calls()
+inspect = _default.inspect  # It is not in __all__, because `import *` would replace the standard module.
+inspect_async = _default.inspect_async
 last_job = _default.last_job
 last_job_async = _default.last_job_async
 list_reservations = _default.list_reservations

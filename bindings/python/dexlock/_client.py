@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Mapping, Optional, Sequence, Type, Union
 from ._async_lock import AsyncLock
 from ._connection import Connection
 from ._election import ElectionCalls
+from ._inspect import InspectionCalls
 from ._last_job import JobCalls
 from ._lazy import asyncio
 from ._lock import Lock
@@ -17,7 +18,7 @@ from ._settings import OMITTED, SELECTING, settings_of
 from ._value import ValueCalls
 
 
-class Calls(ElectionCalls, JobCalls, ReservationCalls, ValueCalls):
+class Calls(ElectionCalls, InspectionCalls, JobCalls, ReservationCalls, ValueCalls):
     """The calls that need no lock object. A plain instance is the default client, which reads the environment."""
 
 

@@ -225,7 +225,7 @@ examples:
   leave_signals_to_program();
   detach_if_asked();
   {
-    const auto connected = Client::connect();  // A failure is reported with the first request.
+    const auto connected = connect_on_demand();  // A failure is reported with the first request.
     AgentLoop loop(program);
     loop.run();
     if (!loop.end()) {

@@ -5,6 +5,7 @@
 #include "base/message_lines.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/reservation_json.hpp"
+#include "cli/text/status_json.hpp"
 #include "os/platform/clock.hpp"
 #include "protocol/lease/timing.hpp"
 
@@ -66,6 +67,38 @@ void add_time(JsonObject& object, const TimeLeft& left) {
   object.add("remaining_ms", left.remaining.count());
   object.add("deadline_ms",
              left.remaining.count() > 0 ? std::optional(left.deadline.count()) : std::nullopt);
+}
+
+milliseconds::rep event_time_ms(std::chrono::system_clock::time_point time) {
+  return std::chrono::floor<milliseconds>(time.time_since_epoch()).count();
+}
+
+std::string event_json(const HolderInfo& holder) {
+  JsonObject object;
+  add_sharing(object.add("token", holder.token).add("who", holder.who), holder.sharing);
+  return object.add("timeout_ms", holder.timeout.count())
+      .add("since_ms", holder.since.transform(event_time_ms))
+      .add("silent_ms", holder.silent_for.transform([](auto time) { return time.count(); }))
+      .add("stand_in", holder.is_stand_in)
+      .text();
+}
+
+std::string event_json(const WaiterInfo& waiter) {
+  JsonObject object;
+  add_sharing(object.add("who", waiter.who), waiter.sharing);
+  return object.text();
+}
+
+std::string event_json(const LockReservation& reservation) { return json_of(reservation); }
+
+template <class Item>
+std::string event_json(const std::vector<Item>& items) {
+  std::vector<std::string> texts;
+  texts.reserve(items.size());
+  for (const Item& item : items) {
+    texts.push_back(event_json(item));
+  }
+  return json_array(texts);
 }
 
 }  // namespace
@@ -194,18 +227,10 @@ std::string reserved_event(AgentId id, const LockReservation& reservation) {
 
 std::string reservations_event(const std::string& event, AgentId id,
                                const std::vector<LockReservation>& reservations) {
-  std::vector<std::string> items;
-  items.reserve(reservations.size());
-  for (const LockReservation& reservation : reservations) {
-    items.push_back(json_of(reservation));
-  }
-  return event_object(event, id).add_json("reservations", json_array(items)).text();
+  return event_object(event, id).add_json("reservations", event_json(reservations)).text();
 }
 
 std::string last_job_event(AgentId id, const std::optional<LastJob>& job) {
-  const auto unix_ms = [](std::chrono::system_clock::time_point time) {
-    return std::chrono::floor<milliseconds>(time.time_since_epoch()).count();
-  };
   std::string text = "null";
   if (job) {
     text = JsonObject()
@@ -213,12 +238,22 @@ std::string last_job_event(AgentId id, const std::optional<LastJob>& job) {
                .add("exit_status", job->outcome.exit_status)
                .add("succeeded", job->outcome.succeeded)
                .add("host", job->outcome.host)
-               .add("started_ms", unix_ms(job->outcome.started))
+               .add("started_ms", event_time_ms(job->outcome.started))
                .add("duration_ms", job->outcome.duration.count())
-               .add("last_success_ms", job->last_success.transform(unix_ms))
+               .add("last_success_ms", job->last_success.transform(event_time_ms))
                .text();
   }
   return event_object("last_job", id).add_json("job", text).text();
+}
+
+std::string inspected_event(AgentId id, const LockInfo& lock) {
+  return event_object("inspected", id)
+      .add_json("holders", event_json(lock.holders))
+      .add_json("waiters", event_json(lock.waiters))
+      .add("waiter_count", lock.waiter_count)
+      .add_json("reservations", event_json(lock.reservations))
+      .add_if("closed", lock.closed)
+      .text();
 }
 
 std::string refused_event(AgentId id, const Error& error) {

@@ -13,6 +13,7 @@
 #include "dexlock/election.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
+#include "dexlock/lock_info.hpp"
 #include "dexlock/outcome.hpp"
 #include "dexlock/reservation.hpp"
 #include "dexlock/value.hpp"
@@ -46,6 +47,7 @@ struct TimeLeft {
 [[nodiscard]] std::string reservations_event(const std::string& event, AgentId id,
                                              const std::vector<LockReservation>& reservations);
 [[nodiscard]] std::string last_job_event(AgentId id, const std::optional<LastJob>& job);
+[[nodiscard]] std::string inspected_event(AgentId id, const LockInfo& lock);
 
 [[nodiscard]] std::string refused_event(AgentId id, const Error& error);
 [[nodiscard]] std::string cancelled_request_event(AgentId id);

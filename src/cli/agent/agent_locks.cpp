@@ -412,6 +412,17 @@ void AgentLocks::carry_out(AgentId id, const LastJobRequest& request) {
                  });
 }
 
+void AgentLocks::carry_out(AgentId id, const InspectRequest& request) {
+  if (!admit_call(id)) {
+    return;
+  }
+  ++reads_;
+  async_inspect(request.name, request.limit, here_, [this, id](const Result<LockInfo>& lock) {
+    --reads_;
+    output_.put(lock ? inspected_event(id, *lock) : refused_event(id, lock.error()));
+  });
+}
+
 void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
   if (!admit_locks(id, 1)) {
     return;

@@ -94,6 +94,7 @@ class AgentLocks {
   void carry_out(AgentId id, UnreserveRequest request);
   void carry_out(AgentId id, const ListReservationsRequest& request);
   void carry_out(AgentId id, const LastJobRequest& request);
+  void carry_out(AgentId id, const InspectRequest& request);
 
   void on_wait(AgentId id, const Waiting& waiting);
   void on_acquired(AgentId id, Outcome outcome);

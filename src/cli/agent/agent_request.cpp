@@ -243,6 +243,7 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
       {"list_reservations",
        [](RequestKeys& keys) -> What { return reading_in<ListReservationsRequest>(keys); }},
       {"last_job", [](RequestKeys& keys) -> What { return reading_in<LastJobRequest>(keys); }},
+      {"inspect", [](RequestKeys& keys) -> What { return reading_in<InspectRequest>(keys); }},
       {"answer",
        [](RequestKeys& keys) -> What {
          return AnswerRequest{keys.id("lock"), keys.needed("text", keys.text("text")),

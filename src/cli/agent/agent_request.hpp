@@ -82,13 +82,17 @@ struct LastJobRequest {
   std::string name;
   TimeLimit limit;
 };
+struct InspectRequest {
+  std::string name;
+  TimeLimit limit;
+};
 
 struct AgentRequest {
   AgentId id;
   std::variant<AcquireRequest, ReleaseRequest, CancelRequest, RemainingRequest, StoreValueRequest,
                ReadValueRequest, FencedRequest, ObserveRequest, AnswerRequest, AbandonRequest,
                ExitingRequest, ReserveLockRequest, UnreserveRequest, ListReservationsRequest,
-               LastJobRequest>
+               LastJobRequest, InspectRequest>
       what;
   bool warns_if_local = false;
 };

@@ -62,5 +62,11 @@ void async_list_reservations(const std::string& name, TimeLimit limit, Executor 
 void async_last_job(const std::string& name, TimeLimit limit, Executor executor,
                     std::function<void(Result<std::optional<LastJob>>)> done,
                     const Client& client = default_client());
+void async_inspect(const std::string& name, TimeLimit limit, Executor executor,
+                   std::function<void(Result<LockInfo>)> done,
+                   const Client& client = default_client());
+
+// Works like Client::connect(), but contacts no server before the first request.
+[[nodiscard]] Result<Client> connect_on_demand();
 
 }  // namespace dexlock

@@ -11,8 +11,10 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/async_calls.hpp"
 #include "client/api/library_warnings.hpp"
 #include "client/api/shared_engine.hpp"
+#include "client/host/warn.hpp"
 #include "client/host/who_text.hpp"
 #include "os/of_this_process.hpp"
 #include "os/platform/library_installations.hpp"
@@ -104,8 +106,15 @@ Result<Client> Client::connect(const ClientOptions& options, const ExtraClientOp
   return ClientState::connect(places);
 }
 
-Result<Client> ClientState::connect(const ConfigPlaces& places) {
+Result<Client> connect_on_demand() {
+  return ClientState::connect(standard_config_places(), ClientState::Connecting::on_demand);
+}
+
+Result<Client> ClientState::connect(const ConfigPlaces& places, Connecting connecting) {
   TRY_ASSIGN(auto context, ClientContext::load(places));
+  // Connecting sets up a store that has never been used, and this client may only inspect it.
+  const bool opens = connecting == Connecting::early &&
+                     (!serves_application() || context.config.group || context.memory.group());
   // In a child of fork(), closing the connections would wait for a thread that does not exist.
   const std::shared_ptr<ClientState> state(new ClientState, [](const ClientState* ended) {
     if (ended->process_ == own_pid()) {
@@ -116,7 +125,7 @@ Result<Client> ClientState::connect(const ConfigPlaces& places) {
   state->places_ = places;
   state->context_ = with_this_holder(std::move(context));
   try {
-    state->connections_ = SharedEngine::keep_running(state->context_->client);
+    state->connections_ = SharedEngine::keep_running(state->context_->client, opens);
   } catch (const std::runtime_error& error) {  // The process is out of threads or descriptors.
     return fail(Errc::io, std::string("cannot connect to the lock servers: ") + error.what());
   }

@@ -16,7 +16,9 @@ namespace dexlock {
 
 class ClientState {
  public:
-  [[nodiscard]] static Result<Client> connect(const ConfigPlaces& places);
+  enum class Connecting { early, on_demand };
+  [[nodiscard]] static Result<Client> connect(const ConfigPlaces& places,
+                                              Connecting connecting = Connecting::early);
   [[nodiscard]] static Client make_default();
 
   // Returns the client's fixed settings, or null for the default client, which has none.

@@ -38,7 +38,10 @@ bool warn_of_ignored_installation(const ClientContext& context, const ConfigPlac
 
 }  // namespace
 
-void set_library_user(LibraryUser user) noexcept { library_user = user; }
+void set_library_user(LibraryUser user) noexcept {
+  library_user = user;
+  set_serves_application(user != LibraryUser::command);
+}
 
 void warn_application(const ClientContext& context) {
   if (library_user != LibraryUser::command) {

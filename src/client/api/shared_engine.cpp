@@ -84,15 +84,18 @@ class DestinationVariables {
 };
 
 struct SharedEngine::Core {
-  explicit Core(const ClientContext& context)
+  Core(const ClientContext& context, bool only_reads)
       : variables(context.config),
         engine(runtime, context,
-               {.complete_change = start_change_completion,
-                .on_warning = warn_once,
-                .on_pending_releases = [this](PendingReleases::State state) {
-                  keep_running(state);
-                }}) {
+               only_reads ? EngineOptions{.forms_group = false, .retires_servers = false}
+                          : usual_options()) {
     runtime.start_file_thread();
+  }
+
+  EngineOptions usual_options() {
+    return {.complete_change = start_change_completion,
+            .on_warning = warn_once,
+            .on_pending_releases = [this](PendingReleases::State state) { keep_running(state); }};
   }
 
   void keep_running(PendingReleases::State state) const {
@@ -120,6 +123,7 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
     return nullptr;
   }
   SharedEngine* const engine = shared.get();
+  engine->mark_used();
   engine->core_->variables.warn_of_changes();
   ++engine->core_->users;
   return {engine, [shared = std::move(shared)](SharedEngine* used) mutable {
@@ -128,10 +132,38 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
           }};
 }
 
-std::shared_ptr<void> SharedEngine::keep_running(const ClientContext& context) {
-  // Otherwise the first request opens the connections, and its timeout sets their limits.
+std::shared_ptr<SharedEngine> SharedEngine::for_inspection(
+    const ClientContext& context, const std::shared_ptr<const void>& owner) {
+  const auto usual = find_or_start(context, true, owner);
+  {
+    std::shared_ptr<SharedEngine> failed;  // The last reference must be dropped without the mutex.
+    const MutexLock lock(of_this_process<SharedEngines>().mutex);
+    if (!usual->is_used_) {
+      if (!usual->reader_ || usual->reader_->engine().has_failed()) {
+        failed = std::move(usual->reader_);
+        usual->reader_.reset(new SharedEngine(context, /*only_reads=*/true));
+      }
+      return usual->reader_;
+    }
+  }
+  return of(context, true, owner);
+}
+
+void SharedEngine::mark_used() {
+  if (!is_used_.exchange(true)) {
+    std::shared_ptr<SharedEngine> reader;  // The last reference must be dropped without the mutex.
+    const MutexLock lock(of_this_process<SharedEngines>().mutex);
+    reader = std::move(reader_);
+  }
+}
+
+std::shared_ptr<void> SharedEngine::keep_running(const ClientContext& context, bool opens) {
   auto shared = find_or_start(context, true);
-  shared->engine().runtime().post([&engine = shared->engine()] { engine.open(); });
+  // Otherwise the first request opens the connections, and its timeout sets their limits.
+  if (opens) {
+    shared->mark_used();
+    shared->engine().runtime().post([&engine = shared->engine()] { engine.open(); });
+  }
   return shared;
 }
 
@@ -158,14 +190,14 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(
   if (!starts) {
     return nullptr;
   }
-  std::shared_ptr<SharedEngine> made(new SharedEngine(context));
+  std::shared_ptr<SharedEngine> made(new SharedEngine(context, /*only_reads=*/false));
   made->core_->handle = made;
   engines.all.push_back(made);
   return made;
 }
 
-SharedEngine::SharedEngine(const ClientContext& context)
-    : core_(std::make_shared<Core>(context)), thread_(start_quiet_thread([core = core_]() mutable {
+SharedEngine::SharedEngine(const ClientContext& context, bool only_reads)
+    : core_(std::make_shared<Core>(context, only_reads)), thread_(start_quiet_thread([core = core_]() mutable {
         of_this_process<RunningLoops>().begin();
         core->lending.run();
         core.reset();

@@ -5,6 +5,7 @@
 // Threads:     any.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <thread>
@@ -22,9 +23,13 @@ class SharedEngine final : public EngineHandle {
   [[nodiscard]] static std::shared_ptr<SharedEngine> of(
       const ClientContext& context, bool starts = true,
       const std::shared_ptr<const void>& owner = {});
-  // Keeps the engine for this configuration running. The result does not count as a user, so it
-  // does not prevent a blocking call from running the loop. Throws like of().
-  [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context);
+  // Returns the result of of() if that engine is already in use. Otherwise it returns an engine
+  // that changes nothing on the servers, and that lasts until the other one is used or ends.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> for_inspection(
+      const ClientContext& context, const std::shared_ptr<const void>& owner);
+  // Keeps the engine for this configuration running, and connects it if `opens` is set. The result
+  // does not count as a user, so a blocking call can still run the loop. Throws like of().
+  [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context, bool opens);
   // Waits until every background thread has finished. Returns false after `limit`.
   static bool wait_for_none(std::chrono::milliseconds limit);
   // All users must have left the engine. If this runs on the background thread, that thread
@@ -41,13 +46,16 @@ class SharedEngine final : public EngineHandle {
 
  private:
   struct Core;
-  explicit SharedEngine(const ClientContext& context);
+  SharedEngine(const ClientContext& context, bool only_reads);
   static std::shared_ptr<SharedEngine> find_or_start(const ClientContext& context, bool starts,
                                                      const std::shared_ptr<const void>& owner = {});
+  void mark_used();
 
   std::shared_ptr<Core> core_;  // The thread owns it too.
   std::thread thread_;
   std::shared_ptr<const void> matched_owner_;  // The mutex of the list of engines guards this.
+  std::shared_ptr<SharedEngine> reader_;       // It guards this too. See for_inspection().
+  std::atomic<bool> is_used_ = false;
 };
 
 }  // namespace dexlock

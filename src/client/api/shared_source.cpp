@@ -135,14 +135,17 @@ Result<void> check_lease_options(const LeaseOptions& options) {
   return check_optional_key(options.reservation_key);
 }
 
-Result<LeaseSource> shared_source(const std::string* name, const Client& client) {
+Result<LeaseSource> shared_source(const std::string* name, const Client& client, EngineUse use) {
   TRY_ASSIGN(auto context, ClientState::settings_of(client));
   if (!context) {
     TRY_ASSIGN(context, lease_context());
   }
   TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
-    return LeaseSource{SharedEngine::of(context->client, true, context), context};
+    return LeaseSource{use == EngineUse::inspection
+                           ? SharedEngine::for_inspection(context->client, context)
+                           : SharedEngine::of(context->client, true, context),
+                       context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
     return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
   }

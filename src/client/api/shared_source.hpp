@@ -12,9 +12,12 @@
 
 namespace dexlock {
 
+enum class EngineUse { any, inspection };  // See SharedEngine::for_inspection().
+
 // Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
 [[nodiscard]] Result<LeaseSource> shared_source(const std::string* name,
-                                                const Client& client = default_client());
+                                                const Client& client = default_client(),
+                                                EngineUse use = EngineUse::any);
 
 // Checks everything except the name.
 [[nodiscard]] Result<void> check_lease_options(const LeaseOptions& options);

@@ -46,6 +46,12 @@ void Cluster::forget_requests() {
   }
 }
 
+void Cluster::ask(std::size_t index, const Question& question, Link::ToldHandler handler) {
+  if (servers_.takes_requests(index)) {
+    servers_[index].state.link->ask(question, std::move(handler));
+  }
+}
+
 void Cluster::ask_quiet(std::size_t index, const std::string& name, Link::ToldHandler handler) {
   if (servers_.takes_requests(index)) {
     servers_[index].state.link->ask(AskQuiet{servers_.place(index), name}, std::move(handler));

@@ -48,6 +48,8 @@ class Cluster {
                std::shared_ptr<const ManyBeats> beats) {
     servers_[index].requests.request(std::move(requester), std::move(beats));
   }
+  // The handler is never called unless the server takes requests, and stays connected.
+  void ask(std::size_t index, const Question& question, Link::ToldHandler handler);
   // Asks one server for how long it has received no heartbeat. It may never answer.
   void ask_quiet(std::size_t index, const std::string& name, Link::ToldHandler handler);
   // Reports the changes of a lock that may concern `client`, if the servers send notifications. The

@@ -19,6 +19,7 @@ struct ClusterOptions {
   StatePath link_state = {};       // See HostMemory.
   ConnectionPool* pool = nullptr;  // This lends SSH connections, and must outlive the cluster.
   bool forms_group = true;         // Without this, the cluster creates no stores either.
+  bool retires_servers = true;     // It retires the former members that it comes across.
   ChangeCompleter complete_change = {};
   std::chrono::milliseconds request_limit{5000};  // ReplyLimits extends this for a slow server.
   // This bounds the memory that an unreachable server can cost, for each kind of traffic.

@@ -10,6 +10,7 @@ namespace {
 ClusterOptions options_for_cluster(const ClientContext& context, const EngineOptions& engine) {
   ClusterOptions options = cluster_options(context);
   options.forms_group = engine.forms_group;
+  options.retires_servers = engine.retires_servers;
   options.pool = engine.pool;
   options.complete_change = engine.complete_change;
   return options;

@@ -29,6 +29,7 @@ namespace dexlock {
 struct EngineOptions {
   // An engine without this option leaves nothing behind, on the servers or on this host.
   bool forms_group = true;
+  bool retires_servers = true;  // See ClusterOptions.
   // The engine serves one blocking call, so it may access files on its own thread.
   bool may_block = false;
   ConnectionPool* pool = nullptr;  // It must outlive the engine.

@@ -38,6 +38,7 @@ GroupDiscovery::GroupDiscovery(ServerList& servers, RequestContext& requests,
           [this](const ServerEntry& entry, const auto& store) { retire_if_former(entry, store); },
           [this](const MemberSearch::Found& found) { on_found(found); },
           [this] { on_search_settled(); }),
+      retires_servers_(options.retires_servers),
       timer_(servers.runtime(), [this] { on_timer(); }) {
   make_servers();
 }
@@ -206,7 +207,8 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
 
 // A client that only reads retires no server that it has merely learned of.
 bool GroupDiscovery::may_retire(const ServerEntry& entry) const {
-  return servers_.settings_.creates_stores || has_address(search_.listed(), entry.shown);
+  return retires_servers_ &&
+         (servers_.settings_.creates_stores || has_address(search_.listed(), entry.shown));
 }
 
 void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIdentity& store) {

@@ -55,6 +55,8 @@ class GroupDiscovery final : private QueueOwner {
   // Reconnects the servers that were connected before `since` and have been silent for `length`.
   // Their requests are repeated, so an operation that tries only once survives a dead connection.
   void replace_dead_connections(SteadyTime since, SteadyTime::duration length);
+  // Reconnects a server, because its handshake may be outdated. No handler of a link may call this.
+  void renew_handshake(std::size_t index) { repeat_handshake(index); }
   void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }
 
@@ -116,6 +118,7 @@ class GroupDiscovery final : private QueueOwner {
   Subscribers<GroupFollower> followers_;
   Epoch announced_epoch_{0};  // This is 0 until a group is known.
   Epoch served_epoch_{0};  // A majority has taken requests in it, so there may be leases to renew.
+  const bool retires_servers_;
   bool is_address_checked_ = false;
   bool is_hurry_due_ = false;
   bool has_formed_ = false;

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <functional>
 #include <set>
 #include <utility>
@@ -14,6 +15,8 @@
 
 namespace dexlock {
 namespace {
+
+constinit std::atomic<bool> is_for_application = true;
 
 struct WarningSink {
   Mutex mutex;
@@ -43,6 +46,10 @@ void set_warning_handler(std::function<void(const std::string&)> handler) {
   const MutexLock lock(sink.mutex);
   sink.handler = std::move(handler);
 }
+
+bool serves_application() { return is_for_application; }
+
+void set_serves_application(bool serves) noexcept { is_for_application = serves; }
 
 void warn_once(const std::string& text) {
   auto& sink = of_this_process<WarningSink>();

@@ -1,0 +1,268 @@
+#include "client/admin/lock_inspection.hpp"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "client/admin/lock_sights.hpp"
+#include "client/admin/past_holds.hpp"
+#include "client/api/current_record.hpp"
+#include "client/engine/quorum_status.hpp"
+#include "client/ops/lock_operation.hpp"
+#include "protocol/record/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+// After a majority has answered, the other servers get this long to add their waiters.
+constexpr std::chrono::milliseconds kInspectionGrace{300};
+constexpr std::chrono::milliseconds kInspectionRetry{200};
+// The times of the holders are left out if fast servers have not reported them within this limit.
+constexpr std::chrono::seconds kHolderTimesLimit{3};
+
+// The servers report these times separately from the lock's record.
+struct HolderTimes {
+  std::vector<std::vector<PastHold>> histories;
+  std::vector<std::chrono::milliseconds> silences;
+
+  void add(const Told& told) {
+    if (const auto* past = std::get_if<PastHolds>(&told)) {
+      histories.push_back(past->holds);
+    } else if (const auto* quiet = std::get_if<Quiet>(&told)) {
+      silences.push_back(quiet->time);
+    }
+  }
+};
+
+LockInfo lock_info_of(const LockStatus& lock, HolderTimes times, std::size_t servers) {
+  LockInfo info{.waiter_count = lock.waiter_count(),
+                .reservations = lock.reservations,
+                .closed = lock.closed};
+  const auto holds = merged_holds(times.histories, lock);
+  for (const HolderStatus& holder : lock.holders) {
+    info.holders.push_back({.token = holder.token,
+                            .who = holder.who,
+                            .sharing = holder.sharing,
+                            .timeout = holder.timeout,
+                            .is_stand_in = holder.is_stand_in});
+    const auto hold = std::ranges::find(holds, holder.token, &HoldStatus::token);
+    if (hold != holds.end() && hold->from && !holder.is_stand_in) {
+      info.holders.back().since = std::chrono::system_clock::time_point(*hold->from);
+    }
+  }
+  // A server has one time for all holders, and a renewal needs to reach only a majority.
+  if (const std::size_t needed = majority(servers);
+      lock.holders.size() == 1 && !lock.holders.front().is_stand_in &&
+      times.silences.size() >= needed) {
+    std::ranges::sort(times.silences, std::ranges::greater());
+    info.holders.front().silent_for = times.silences[needed - 1];
+  }
+  for (const WaiterStatus& waiter : lock.waiters) {
+    info.waiters.push_back({waiter.who, waiter.sharing});
+  }
+  return info;
+}
+
+class LockInspection final : public LockOperation, private GroupFollower {
+ public:
+  LockInspection(Engine& engine, std::string name, TimeLimit limit, Completion<LockInfo> done)
+      : LockOperation(engine, std::move(name), Memory::ignore),
+        limit_(limit),
+        done_(std::move(done)) {
+    cluster().enter(*this);
+  }
+  ~LockInspection() override { cluster().leave(*this); }
+
+  void start() {
+    const auto longest = std::min<std::chrono::milliseconds>(limit_.least, std::chrono::hours(1));
+    run_step({.limit = limit_,
+              .begin = [this] { read_again(); },
+              .on_change = [this] { check_handshakes(); },
+              .ends_if_hopeless = true,
+              .awaits_slow_servers = limit_.may_grow() ? kSlowLoginLimit : longest},
+             [this](bool) {
+               complete(done_, lock_ ? Result<LockInfo>(lock_info_of(*lock_, times_, servers_))
+                                     : std::unexpected(failure()));
+             });
+  }
+
+ private:
+  // Another client may have formed the group since an earlier call received these handshakes.
+  [[nodiscard]] std::vector<std::size_t> outdated_handshakes() const {
+    const ServerList& servers = cluster().servers();
+    std::vector<std::size_t> outdated;
+    if (servers.has_majority() || !cluster().discovery().settled()) {
+      return outdated;
+    }
+    for (std::size_t index = 0; index < servers.size(); ++index) {
+      const ConnectionState& state = servers[index].state;
+      if (state.connected && !servers.assembly().votes(index) && state.opened < started_at()) {
+        outdated.push_back(index);
+      }
+    }
+    return outdated;
+  }
+
+  void check_handshakes() {
+    if (!outdated_handshakes().empty()) {
+      later([this] {
+        for (const std::size_t index : outdated_handshakes()) {
+          cluster().discovery().renew_handshake(index);
+        }
+      });
+    } else if (has_never_formed(cluster(), name()) && !cluster().servers().remembered_group() &&
+               !cluster().servers().assembly().half_entered()) {
+      lock_.emplace();
+      end_step();
+    }
+  }
+
+  void on_new_members() override {
+    if (requester_ && !lock_) {
+      read_again();
+    }
+  }
+
+  void read_again() {
+    replies_.forget();
+    grace_.cancel();
+    shown_.clear();
+    faults_.clear();
+    servers_ = cluster().size();
+    requester_ = std::make_shared<const Requester>(
+        name(), replies_.only([this](std::size_t server, AttemptId, const Reply& reply) {
+          on_reply(server, reply);
+        }));
+    for (std::size_t server = 0; server < servers_; ++server) {
+      read(server);
+    }
+  }
+
+  void read(std::size_t server) {
+    cluster().request(requester_, {.server = server, .request = Read{.long_queue = true}});
+  }
+
+  void retry_failed_reads() {
+    for (const auto& [server, fault] : faults_) {
+      if (!shown_.contains(server)) {
+        read(server);
+      }
+    }
+  }
+
+  void on_reply(std::size_t server, const Reply& reply) {
+    if (const auto* answer = std::get_if<Answer>(&reply)) {
+      shown_[server] = {answer->state, cluster().servers().capabilities(server).is_local, server,
+                        now()};
+      faults_.erase(server);
+    } else {
+      faults_[server] = std::get<Fault>(reply).kind;
+    }
+    if (shown_.size() < majority(servers_)) {
+      handle_faults();
+    } else if (!awaits_working_server()) {
+      on_read();
+    } else if (grace_.expiry() == SteadyTime::max()) {
+      grace_.set_after(kInspectionGrace);
+    }
+  }
+
+  void handle_faults() {
+    if (faults_.empty()) {
+      return;
+    }
+    const auto damaged = std::ranges::count_if(
+        faults_, [](const auto& one) { return one.second == FaultKind::corrupt; });
+    if (servers_ - static_cast<std::size_t>(damaged) < majority(servers_)) {
+      fail_step({Errc::store_damaged, explain_no_quorum(cluster(), name()).text});
+    }
+    check_refusals();
+    if (retry_.expiry() == SteadyTime::max()) {
+      retry_.set_after(kInspectionRetry);
+    }
+  }
+
+  [[nodiscard]] bool awaits_working_server() const {
+    for (std::size_t server = 0; server < servers_; ++server) {
+      if (!shown_.contains(server) && !faults_.contains(server) &&
+          cluster().servers().takes_requests(server)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  void on_read() {
+    replies_.forget();
+    grace_.cancel();
+    retry_.cancel();
+    std::vector<ShownState> states;
+    for (const auto& [server, one] : shown_) {
+      states.push_back(one);
+    }
+    if (const auto here = check_state_is_here(name(), newest_shown_record(states)); !here) {
+      fail_step(here.error());
+      return;
+    }
+    const Silence unobserved(std::nullopt, "", std::vector<std::string>(servers_));
+    LockStatus lock =
+        lock_sight(name(), states, servers_, unobserved, now(), wall_time_of(runtime()));
+    // A link to a compare-and-swap store caches the key that names the group, so an emptied store
+    // looks like an unused lock. A ping makes the next read check that key.
+    if (!lock.is_held() && !lock.last && cluster().servers().capabilities(0).hides_group &&
+        !std::exchange(has_checked_group_, true)) {
+      cluster().ask(0, Ping{}, [](const Told&) {});
+      read_again();
+      return;
+    }
+    lock_ = std::move(lock);
+    lock_->is_held() ? ask_for_times() : end_step();
+  }
+
+  void ask_for_times() {
+    const auto on_told = replies_.only([this](const Told& told) {
+      times_.add(told);
+      if (--unanswered_ == 0) {
+        end_step();
+      }
+    });
+    for (const auto& [server, one] : shown_) {
+      if (cluster().servers().takes_requests(server)) {
+        const Where where = cluster().servers().place(server);
+        unanswered_ += 2;
+        cluster().ask(server, ListHolds{where, name()}, on_told);
+        cluster().ask(server, AskQuiet{where, name()}, on_told);
+      }
+    }
+    times_limit_.set_after(std::chrono::ceil<std::chrono::milliseconds>(std::max<Nanoseconds>(
+        kHolderTimesLimit, ReplyDelay::kTolerance * cluster().load().reply_delay())));
+  }
+
+  const TimeLimit limit_;
+  Completion<LockInfo> done_;
+  std::shared_ptr<const Requester> requester_;
+  std::size_t servers_ = 1;  // The group had this many servers when they were asked.
+  std::map<std::size_t, ShownState> shown_;
+  std::map<std::size_t, FaultKind> faults_;
+  bool has_checked_group_ = false;
+  std::optional<LockStatus> lock_;
+  HolderTimes times_;
+  std::size_t unanswered_ = 0;
+  Timer retry_{runtime(), [this] { retry_failed_reads(); }};
+  Timer grace_{runtime(), [this] { on_read(); }};
+  Timer times_limit_{runtime(), [this] { end_step(); }};
+  Alive replies_;
+};
+
+}  // namespace
+
+OperationHandle start_inspection(Engine& engine, std::string name, TimeLimit limit,
+                                 Completion<LockInfo> done) {
+  return start_operation<LockInspection>(engine, std::move(name), limit, std::move(done));
+}
+
+}  // namespace dexlock
