@@ -207,6 +207,20 @@ test("a client checks its own group and no other", async (t) => {
   assert.throws(() => new Client({servers, group: undefined}), {code: "bad_config"});
 });
 
+test("inspect() shows holders, reservations and a free lock", async (t) => {
+  const client = open(t, `dir:${newDirectory()}/store`);
+  const free = {holders: [], waiters: [], waiterCount: 0, reservations: [], closed: null};
+  assert.deepEqual(await client.inspect("x"), free);
+  await client.withLock("x", {permits: 2, of: 3, timeout: 600_000}, async ({token}) => {
+    const [{who, since, silentFor, ...rest}] = (await client.inspect("x")).holders;
+    assert.deepEqual(rest, {token, shared: false, permits: 2, of: 3, timeout: 600_000, standIn: false});
+    assert.match(who, new RegExp(`pid ${process.pid}$`));
+    assert.ok(since instanceof Date && silentFor !== null);
+  });
+  const reservation = await client.reserve("x", {key: "deploy"});
+  assert.deepEqual(await client.inspect("x"), {...free, reservations: [reservation]});
+});
+
 test("a schema needs PostgreSQL, and is not inherited", async (t) => {
   const servers = `dir:${newDirectory()}/store`;
   process.env.DEXLOCK_AGENT_LOCK_SCHEMA = "other";

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -55,9 +56,9 @@ LockInfo lock_info_of(const LockStatus& lock, HolderTimes times, std::size_t ser
     }
   }
   // A server has one time for all holders, and a renewal needs to reach only a majority.
-  if (const std::size_t needed = majority(servers);
-      lock.holders.size() == 1 && !lock.holders.front().is_stand_in &&
-      times.silences.size() >= needed) {
+  if (const std::size_t needed = majority(servers); lock.holders.size() == 1 &&
+                                                    !lock.holders.front().is_stand_in &&
+                                                    times.silences.size() >= needed) {
     std::ranges::sort(times.silences, std::ranges::greater());
     info.holders.front().silent_for = times.silences[needed - 1];
   }
@@ -131,7 +132,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
     replies_.forget();
     grace_.cancel();
     shown_.clear();
-    faults_.clear();
+    failed_.clear();
     servers_ = cluster().size();
     requester_ = std::make_shared<const Requester>(
         name(), replies_.only([this](std::size_t server, AttemptId, const Reply& reply) {
@@ -147,10 +148,8 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
   void retry_failed_reads() {
-    for (const auto& [server, fault] : faults_) {
-      if (!shown_.contains(server)) {
-        read(server);
-      }
+    for (const std::size_t server : failed_) {
+      read(server);
     }
   }
 
@@ -158,9 +157,9 @@ class LockInspection final : public LockOperation, private GroupFollower {
     if (const auto* answer = std::get_if<Answer>(&reply)) {
       shown_[server] = {answer->state, cluster().servers().capabilities(server).is_local, server,
                         now()};
-      faults_.erase(server);
+      failed_.erase(server);
     } else {
-      faults_[server] = std::get<Fault>(reply).kind;
+      failed_.insert(server);
     }
     if (shown_.size() < majority(servers_)) {
       handle_faults();
@@ -172,13 +171,13 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
   void handle_faults() {
-    if (faults_.empty()) {
+    if (failed_.empty()) {
       return;
     }
-    const auto damaged = std::ranges::count_if(
-        faults_, [](const auto& one) { return one.second == FaultKind::corrupt; });
-    if (servers_ - static_cast<std::size_t>(damaged) < majority(servers_)) {
-      fail_step({Errc::store_damaged, explain_no_quorum(cluster(), name()).text});
+    if (const auto error = permanent_error(cluster(), name());
+        error && error->code == Errc::store_damaged &&
+        servers_ - failed_.size() < majority(servers_)) {
+      fail_step(*error);
     }
     check_refusals();
     if (retry_.expiry() == SteadyTime::max()) {
@@ -188,7 +187,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
 
   [[nodiscard]] bool awaits_working_server() const {
     for (std::size_t server = 0; server < servers_; ++server) {
-      if (!shown_.contains(server) && !faults_.contains(server) &&
+      if (!shown_.contains(server) && !failed_.contains(server) &&
           cluster().servers().takes_requests(server)) {
         return true;
       }
@@ -247,7 +246,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
   std::shared_ptr<const Requester> requester_;
   std::size_t servers_ = 1;  // The group had this many servers when they were asked.
   std::map<std::size_t, ShownState> shown_;
-  std::map<std::size_t, FaultKind> faults_;
+  std::set<std::size_t> failed_;
   bool has_checked_group_ = false;
   std::optional<LockStatus> lock_;
   HolderTimes times_;

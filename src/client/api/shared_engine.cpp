@@ -95,7 +95,14 @@ struct SharedEngine::Core {
   EngineOptions usual_options() {
     return {.complete_change = start_change_completion,
             .on_warning = warn_once,
-            .on_pending_releases = [this](PendingReleases::State state) { keep_running(state); }};
+            .on_pending_releases = [this](PendingReleases::State state) { keep_running(state); },
+            .serves_application = serves_application,
+            .on_wait_warning =
+                [](const std::string& text) {
+                  if (serves_application()) {
+                    deliver_warning(text);
+                  }
+                }};
   }
 
   void keep_running(PendingReleases::State state) const {
@@ -197,7 +204,8 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(
 }
 
 SharedEngine::SharedEngine(const ClientContext& context, bool only_reads)
-    : core_(std::make_shared<Core>(context, only_reads)), thread_(start_quiet_thread([core = core_]() mutable {
+    : core_(std::make_shared<Core>(context, only_reads)),
+      thread_(start_quiet_thread([core = core_]() mutable {
         of_this_process<RunningLoops>().begin();
         core->lending.run();
         core.reset();

@@ -22,6 +22,7 @@
 #include "client/engine/renewal_schedule.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/subscribers.hpp"
+#include "client/engine/wait_warnings.hpp"
 #include "client/host/seen_locks.hpp"
 
 namespace dexlock {
@@ -39,6 +40,10 @@ struct EngineOptions {
   // The warnings also say, once, that the configured list is outdated or leads to other locks.
   bool reports_changes = false;
   std::function<void(PendingReleases::State)> on_pending_releases = {};
+  // A command shows why it is waiting, and has exit statuses to keep. An application receives
+  // these warnings instead, and an error if waiting cannot help. See LockWait.
+  bool (*serves_application)() = [] { return false; };
+  std::function<void(const std::string&)> on_wait_warning = {};
 };
 
 class Engine final : private GroupFollower {
@@ -67,6 +72,8 @@ class Engine final : private GroupFollower {
   [[nodiscard]] RenewalSchedule& renewals() { return renewals_; }
   [[nodiscard]] Admission& admission() { return admission_; }
   [[nodiscard]] PendingReleases& pending_releases() { return pending_releases_; }
+  [[nodiscard]] WaitWarnings& wait_warnings() { return wait_warnings_; }
+  [[nodiscard]] bool serves_application() const { return options_.serves_application(); }
   [[nodiscard]] std::size_t users() const { return users_.size(); }
 
   // Any thread may call these.
@@ -94,6 +101,7 @@ class Engine final : private GroupFollower {
   Admission admission_{cluster_};
   LocalQueues local_queues_;
   PendingReleases pending_releases_{cluster_, options_.on_pending_releases, options_.on_warning};
+  WaitWarnings wait_warnings_{options_.on_wait_warning};
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

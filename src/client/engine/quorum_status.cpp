@@ -109,6 +109,22 @@ bool has_explained_outage(const Cluster& cluster, const std::string& name) {
   return cluster.size() - (found.count - found.silent) < majority(cluster.size());
 }
 
+std::optional<Error> permanent_error(const Cluster& cluster, const std::string& name) {
+  std::size_t usable = cluster.size();
+  Errc code = Errc::store_full;
+  for (const GroupServer& server : cluster.servers()) {
+    const Fault* fault = server.state.connected ? server.requests.fault_of(name) : nullptr;
+    if (fault != nullptr && (fault->is_permanent || fault->kind == FaultKind::corrupt)) {
+      --usable;
+      code = fault->is_permanent ? code : Errc::store_damaged;
+    }
+  }
+  if (usable >= majority(cluster.size())) {
+    return std::nullopt;
+  }
+  return Error{code, explain_no_quorum(cluster, name).text};
+}
+
 std::string server_problem_lines(const Cluster& cluster, const std::string& name,
                                  Nanoseconds overdue) {
   std::string lines = server_problems(cluster, name, nullptr, overdue).lines;

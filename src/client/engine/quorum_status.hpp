@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,10 @@ namespace dexlock {
 
 // Returns true if errors alone explain an outage, without the servers that are only silent.
 [[nodiscard]] bool has_explained_outage(const Cluster& cluster, const std::string& name);
+
+// Returns store_full if the store has reached a fixed limit for this lock, and store_damaged if the
+// lock is damaged on too many servers. A full disk does not count, because space can become free.
+[[nodiscard]] std::optional<Error> permanent_error(const Cluster& cluster, const std::string& name);
 
 // Returns what each failing server last reported, with " | " before each. A server also counts as
 // failing if it has left a request unanswered for `overdue`.

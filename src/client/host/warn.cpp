@@ -53,12 +53,20 @@ void set_serves_application(bool serves) noexcept { is_for_application = serves;
 
 void warn_once(const std::string& text) {
   auto& sink = of_this_process<WarningSink>();
-  std::function<void(const std::string&)> deliver = print_warning;
   {
     const MutexLock lock(sink.mutex);
     if (!sink.delivered.insert(text).second) {
       return;
     }
+  }
+  deliver_warning(text);
+}
+
+void deliver_warning(const std::string& text) {
+  auto& sink = of_this_process<WarningSink>();
+  std::function<void(const std::string&)> deliver = print_warning;
+  {
+    const MutexLock lock(sink.mutex);
     if (sink.handler) {
       deliver = sink.handler;
     }

@@ -7,6 +7,8 @@
 
 namespace dexlock {
 
+void deliver_warning(const std::string& text);
+
 // Does nothing if this process has already delivered the same text.
 void warn_once(const std::string& text);
 

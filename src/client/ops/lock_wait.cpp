@@ -25,6 +25,8 @@ constexpr TimeLimit kLastTryLimit = TimeLimit::at_least(std::chrono::seconds(2))
 constexpr std::chrono::seconds kTrySilenceLimit{2};
 // A server and a client's files do not get their new credentials at the same moment.
 constexpr std::chrono::seconds kRotationTolerated{30};
+// A briefer obstacle, such as a connection that is being replaced, deserves no warning.
+constexpr std::chrono::seconds kWaitWarningDelay{1};
 
 bool is_held_without_heartbeat(const std::optional<State>& state) {
   return state && !record_of(*state).is_free() &&
@@ -69,6 +71,12 @@ void LockWait::stop() {
   }
 }
 
+bool LockWait::grant() {
+  warning_timer_.cancel();
+  request_.engine.wait_warnings().note_grant();
+  return outcome_->settle({});
+}
+
 bool LockWait::refuses_fifo() {
   if (request_.was_granted() || !options_.fifo || !cluster_.servers().lacks_queue()) {
     return false;
@@ -89,11 +97,42 @@ bool LockWait::refuses_servers() {
       why = Error{view.down->code, (why ? why->text + " | " : "") + view.down->text};
     }
   }
-  if (!why || cluster_.size() - refused >= majority(cluster_.size()) || awaits_new_credentials()) {
+  if (!why || cluster_.size() - refused >= majority(cluster_.size())) {
+    return false;
+  }
+  if (awaits_new_credentials()) {
+    note_obstacle(Obstacle::outage, why->text);
     return false;
   }
   refuse(*why);
   return true;
+}
+
+// Released commands treat both errors as an outage, so they keep that exit status. They also keep
+// waiting for an operator to repair a damaged lock, and print the reason meanwhile.
+bool LockWait::refuses_permanent_error() {
+  auto error = request_.has_driver() ? permanent_error(cluster_, request_.name()) : std::nullopt;
+  const bool is_command = !request_.engine.serves_application();
+  if (!error || (is_command && error->code == Errc::store_damaged)) {
+    return false;
+  }
+  refuse({is_command ? Errc::no_quorum : error->code, std::move(error->text)});
+  return true;
+}
+
+void LockWait::note_obstacle(Obstacle obstacle, std::string why) {
+  obstacle_.emplace(obstacle, std::move(why));
+  if (warned_of_ != obstacle && warning_timer_.expiry() == SteadyTime::max()) {
+    warning_timer_.set_after(kWaitWarningDelay);
+  }
+}
+
+void LockWait::warn_of_obstacle() {
+  if (is_pending() && obstacle_ && warned_of_ != obstacle_->first) {
+    warned_of_ = obstacle_->first;
+    request_.engine.wait_warnings().warn(obstacle_->first, request_.name(), obstacle_->second,
+                                         request_.runtime.steady_now());
+  }
 }
 
 bool LockWait::awaits_new_credentials() {
@@ -204,6 +243,10 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
         "; after a failover or restore, one client has to wait until all earlier leases have "
         "ended, so keep retrying on this host, or wait without a limit";
   }
+  obstacle_.reset();
+  if (is_held_by_stand_in(busy.record)) {
+    note_obstacle(Obstacle::stand_in, why);
+  }
   if (keeps_waiting) {
     const auto& reserved = busy.record.reservations;
     Waiting waiting{.why = why,
@@ -239,24 +282,31 @@ void LockWait::on_closed(const Closed& closed) {
          (gate.state == GateState::open ? "" : "lock " + name + verb) + why +
              (frozen ? "; to allow it to be acquired again, run dex-lock unfreeze " + name : "")});
   } else {
+    note_obstacle(Obstacle::closed_lock, why);
     set_reason({.why = why});
   }
 }
 
 void LockWait::on_outage(const std::string& why) {
-  if (request_.is_waiting() && options_.try_once) {
+  if (!request_.is_waiting() || refuses_permanent_error()) {
+    return;
+  }
+  if (options_.try_once) {
     refuse({Errc::no_quorum, why});
-  } else if (request_.is_waiting()) {
+  } else {
     reason_is_outage_ = true;
+    note_obstacle(Obstacle::outage, why);
     set_reason({.why = why, .outage = true});
   }
 }
 
 // The session repeats a failed write without an event, because that write may have taken effect.
 void LockWait::on_fault() {
-  if (is_pending() && !refuses_servers() && !options_.try_once && options_.on_wait &&
+  if (is_pending() && !refuses_servers() && !refuses_permanent_error() && !options_.try_once &&
       has_outage(cluster_, request_.name())) {
-    report({.why = explain_no_quorum(cluster_, request_.name()).text, .outage = true});
+    std::string why = explain_no_quorum(cluster_, request_.name()).text;
+    note_obstacle(Obstacle::outage, why);
+    report({.why = std::move(why), .outage = true});
   }
 }
 

@@ -20,7 +20,7 @@ class LockWait {
   void stop();  // Only this function may be called before start().
   void refuse(Error why) { outcome_->settle(std::unexpected(std::move(why))); }
   // Returns false if the wait has already ended.
-  [[nodiscard]] bool grant() { return outcome_->settle({}); }
+  [[nodiscard]] bool grant();
   // These end the wait and return true if the servers can never grant the request: they keep no
   // queue although it needs one, or too many have errors that an administrator must correct. A
   // waiter whose credentials have worked tolerates those errors for a while.
@@ -52,6 +52,9 @@ class LockWait {
 
  private:
   [[nodiscard]] bool awaits_new_credentials();
+  [[nodiscard]] bool refuses_permanent_error();
+  void note_obstacle(Obstacle obstacle, std::string why);
+  void warn_of_obstacle();
   void check_connections();
   void on_limit();
   void report(Waiting waiting) const;
@@ -67,11 +70,15 @@ class LockWait {
   SteadyTime first_refusal_{};  // These two describe the latest series of refusals.
   SteadyTime last_refusal_ = SteadyTime::min();
   std::string reason_;
+  // The request is waiting for this instead of a holder. The string explains it.
+  std::optional<std::pair<Obstacle, std::string>> obstacle_;
+  std::optional<Obstacle> warned_of_;
   bool reason_is_outage_ = false;
   bool is_stopped_ = false;
   bool is_in_last_try_ = false;
   Timer limit_timer_{request_.runtime, [this] { on_limit(); }};
   Timer silence_timer_{request_.runtime, [this] { check_connections(); }};
+  Timer warning_timer_{request_.runtime, [this] { warn_of_obstacle(); }};
 };
 
 }  // namespace dexlock

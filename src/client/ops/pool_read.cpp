@@ -61,6 +61,8 @@ class PoolRead final : public AsyncOperation {
     } else {
       reads_.clear();
       retry_.set_after(kPoolReadRetry);
+      engine_.wait_warnings().warn(Obstacle::outage, locks_.names[at], record.error().text,
+                                   engine_.runtime().steady_now());
       if (locks_.options.on_wait) {
         locks_.options.on_wait(
             {.why = record.error().text, .name = locks_.names[at], .outage = true});

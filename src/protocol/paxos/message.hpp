@@ -144,6 +144,8 @@ enum class FaultKind {
 struct Fault {
   FaultKind kind = FaultKind::unreachable;
   std::string text;  // one line: server, what, remedy
+  // The store has reached a fixed limit, so repeating the request cannot help. This is not sent.
+  bool is_permanent = false;
 };
 
 using Reply = std::variant<Answer, Fault>;

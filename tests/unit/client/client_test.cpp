@@ -97,6 +97,40 @@ TEST_F(ClientTest, RefusesASchemaThatItCannotApply) {
   EXPECT_THAT(refusal(named, "two"), Not(HasSubstr("secret")));
 }
 
+TEST_F(ClientTest, InspectsALockWithoutFormingAGroup) {
+  const ClientOptions options{.servers = "dir:" + path("store")};
+  const Client client = on("store");
+  EXPECT_THAT(client.inspect("a").value().holders, IsEmpty());
+  EXPECT_EQ(code_of(client.inspect("no name")), Errc::bad_argument);
+  EXPECT_THAT(Client::connect(options, "other")->inspect("a").error().text,
+              HasSubstr("none of the listed servers has a store of that group"));
+
+  const Sharing two_of_three{.mode = Sharing::Mode::permits, .permits = 2, .of = 3};
+  const Held held = client.acquire({.name = "a", .sharing = two_of_three, .command = "x"}).value();
+  const LockInfo lock = awaited<LockInfo>([&](auto executor, auto done) {
+                          client.async_inspect("a", executor, done);
+                        }).value();
+  ASSERT_EQ(lock.holders.size(), 1U);
+  EXPECT_EQ(lock.holders.front().token, held->token());
+  EXPECT_THAT(lock.holders.front().who, ::testing::EndsWith(" x"));
+  EXPECT_EQ(lock.holders.front().sharing.permits, 2U);
+  EXPECT_TRUE(lock.holders.front().since);
+  EXPECT_EQ(code_of(Client::connect(options, "other")->inspect("a")), Errc::bad_config);
+}
+
+TEST_F(ClientTest, WarnsOfAnOutageWhileItWaits) {
+  std::stop_source stop;
+  set_warning_handler([&stop](const std::string& text) {
+    if (text.starts_with("warning: still waiting for lock a: ")) {
+      stop.request_stop();
+    }
+  });
+  const auto client = Client::connect({.servers = "unix:" + path("missing.sock")});
+  EXPECT_EQ(code_of(client->acquire({.name = "a", .wait = minutes(2)}, {}, stop.get_token())),
+            Errc::outcome_unknown);
+  set_warning_handler({});
+}
+
 TEST_F(ClientTest, RefusesSettingsThatNameNoLocksWithoutBlamingAVariable) {
   write("file", "");
   const std::vector<ClientOptions> cases{{},

@@ -43,6 +43,10 @@ Error lagging_standby_error() {
           "then run the command again"};
 }
 
+bool is_full_registry(const Error& error) {
+  return error.code == Errc::store_full && error.text.starts_with("it has too many lock names");
+}
+
 SteadyTime CasCatalog::some_calls_ago() const {
   return runtime_.steady_now() - kSomeCasCalls * delay_.value();
 }

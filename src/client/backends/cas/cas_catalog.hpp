@@ -26,6 +26,8 @@ inline constexpr std::chrono::seconds kCachedRootsExpire{15};
 [[nodiscard]] Error contended_error();
 [[nodiscard]] Error full_registry_error();
 [[nodiscard]] Error lagging_standby_error();
+// A full disk has the same code as full_registry_error(), so this is the one place that reads its text.
+[[nodiscard]] bool is_full_registry(const Error& error);
 
 class CasCatalog {
  public:

@@ -75,7 +75,7 @@ Fault CasPlace::fault_of(const Error& error) const {
                          : error.code == Errc::store_busy    ? FaultKind::busy
                          : error.code == Errc::store_gone    ? FaultKind::not_member
                                                              : FaultKind::unreachable;
-  return {kind, shown + ": " + error.text};
+  return {kind, shown + ": " + error.text, is_full_registry(error)};
 }
 
 bool CasPlace::is_member(const Where& where) const {
