@@ -43,13 +43,32 @@ std::string database_settings_text(const DatabaseSettings& settings) {
   return text;
 }
 
+int run_table_upgrade(bool yes) {
+  if (const auto supported = check_database_support(); !supported) {
+    return failed_by(supported.error());
+  }
+  if (!yes) {
+    complain(
+        "the upgrade takes about 15 s and cannot be undone; clients before 0.8.0 will be refused");
+    if (!is_confirmed("nothing was changed")) {
+      return static_cast<int>(ExitStatus::usage);
+    }
+  }
+  const auto has_changed = upgrade_database();
+  if (!has_changed) {
+    return failed_by(has_changed.error());
+  }
+  return print(*has_changed ? "the table is upgraded, and now takes any number of lock names\n"
+                            : "the table was upgraded already\n");
+}
+
 }  // namespace
 
 int database_command(std::span<const std::string> words) {
   CLI::App app(
-      "Sets how the locks in a PostgreSQL database behave after a failover. By default, all "
-      "holders stop, and all locks are blocked for the highest max_timeout of any client. The "
-      "settings are stored in the table, and dex-lock doctor shows them.",
+      "Upgrades the table of a PostgreSQL database, or sets how its locks behave after a failover. "
+      "By default, all holders stop, and all locks are blocked for the highest max_timeout of any "
+      "client. The settings are stored in the table, and dex-lock doctor shows them.",
       "dex-lock database");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
@@ -57,6 +76,8 @@ int database_command(std::span<const std::string> words) {
   dex-lock database --lossless-failover yes
   # all clients now have max_timeout=1m in their URL
   dex-lock database --failover-wait 1m
+  # the application takes a lock for each user
+  dex-lock database --upgrade
 )");
   std::string lossless;
   app.add_option("--lossless-failover", lossless,
@@ -67,10 +88,18 @@ int database_command(std::span<const std::string> words) {
   app.add_option("--failover-wait", wait,
                  "how long locks are blocked after writes may have been lost")
       ->type_name("DURATION");
+  bool upgrade = false;
+  app.add_flag("--upgrade", upgrade,
+               "lift the limit of about 78,000 lock names; no lock may be held, and clients before "
+               "0.8.0 are refused afterward")
+      ->excludes("--lossless-failover", "--failover-wait");
   bool yes = false;
   app.add_flag("--yes", yes, "do not ask for confirmation");
   if (const auto status = parse_words(app, words)) {
     return *status;
+  }
+  if (upgrade) {
+    return run_table_upgrade(yes);
   }
   DatabaseSettings settings;
   if (lossless == "yes" || lossless == "no") {
@@ -84,9 +113,10 @@ int database_command(std::span<const std::string> words) {
     return static_cast<int>(ExitStatus::usage);
   }
   if (!settings.lossless_failover && !settings.failover_wait) {
-    return failed_by({Errc::bad_argument,
-                      "pass --lossless-failover or --failover-wait; dex-lock doctor shows the "
-                      "current settings"});
+    return failed_by(
+        {Errc::bad_argument,
+         "pass --lossless-failover, --failover-wait or --upgrade; dex-lock doctor shows the "
+         "current settings"});
   }
   if (const auto supported = check_database_support(); !supported) {
     return failed_by(supported.error());

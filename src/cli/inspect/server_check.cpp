@@ -17,6 +17,9 @@ JobCheck with_server_problems(JobCheck check, std::chrono::milliseconds patience
     return check;
   }
   std::ranges::move((*inspector)->check_lost_servers(), std::back_inserter(check.warnings));
+  if (auto warning = (*inspector)->check_room()) {
+    check.warnings.push_back(std::move(*warning));
+  }
   for (SiteProblem& problem : problems_of_servers(reading->servers)) {
     if (problem.is_alert()) {
       check.warnings.push_back("lock server " + problem.name + " is " + problem.kind +

@@ -7,6 +7,7 @@
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
+#include "client/admin/external_store.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/lost_servers.hpp"
@@ -132,6 +133,19 @@ class ClusterInspector final : public JobInspector {
 
   std::vector<std::string> check_lost_servers() override {
     return LostServerCheck(queries_, memory_.members()).problems();
+  }
+
+  std::optional<std::string> check_room() override {
+    ExternalStore store(queries_);
+    const auto admin = queries_.voter(0) ? store.admin() : nullptr;
+    const auto warning = admin ? admin->check_room() : std::nullopt;
+    if (!warning) {
+      return "cannot check the room for lock names: " + warning.error().text;
+    }
+    if (const auto& found = *warning) {
+      return queries_.server(0).shown + ": " + found->text + "; " + found->remedy;
+    }
+    return std::nullopt;
   }
 
   void await_connections() override {

@@ -39,6 +39,10 @@ class JobInspector : public Inspector {
   // host's own list. Call it after a reading, which finds the group.
   [[nodiscard]] virtual std::vector<std::string> check_lost_servers() = 0;
 
+  // Returns a line if the store has used half of its room for lock names, or if that is unknown.
+  // Call it after a reading.
+  [[nodiscard]] virtual std::optional<std::string> check_room() = 0;
+
   // Waits for the logins that a live reading does not wait for, so that the first one is true.
   virtual void await_connections() = 0;
 

@@ -247,8 +247,12 @@ class PruneRun final : public Pruning {
     return {};
   }
 
+  [[nodiscard]] std::size_t batch_max() const {
+    return admin_ ? admin_->prune_batch_max() : kPruneBatchMax;
+  }
+
   [[nodiscard]] std::span<UnusedLock> batch_at(std::size_t first) {
-    return std::span(unused_).subspan(first, std::min(kPruneBatchMax, unused_.size() - first));
+    return std::span(unused_).subspan(first, std::min(batch_max(), unused_.size() - first));
   }
 
   // A lost connection is reported in the same way as on a group of servers.
@@ -279,7 +283,7 @@ class PruneRun final : public Pruning {
     if (options_.idle.count() <= 0) {
       return {};
     }
-    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+    for (std::size_t first = 0; first < unused_.size(); first += batch_max()) {
       const std::span<UnusedLock> batch = batch_at(first);
       TRY_ASSIGN(const auto times, idle_times(batch));
       for (std::size_t at = 0; at < batch.size(); ++at) {
@@ -301,7 +305,7 @@ class PruneRun final : public Pruning {
   }
 
   Result<void> cover_with_floor() {
-    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+    for (std::size_t first = 0; first < unused_.size(); first += batch_max()) {
       report_progress(0);
       TRY(check_members());
       remove_stale_tickets(queries_, batch_at(first));
@@ -323,7 +327,7 @@ class PruneRun final : public Pruning {
     if (!admin_) {
       TRY(cover_with_floor());
     }
-    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+    for (std::size_t first = 0; first < unused_.size(); first += batch_max()) {
       report_progress(first);
       TRY(remove(batch_at(first)));
     }

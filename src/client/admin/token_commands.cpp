@@ -143,6 +143,30 @@ Result<void> change_root_key(Runtime& runtime, const Config& config, const Serve
   return {};
 }
 
+Result<void> change_table(Runtime& runtime, const ClientContext& context, bool needs_group,
+                          const std::function<AdminResult<void>(ExternalAdmin&)>& change) {
+  TRY(check_failover_settings(context.config));
+  const auto check = [&](const ServerIdentity& found) -> Result<void> {
+    if (found.has_lost_root) {
+      return fail(Errc::bad_config,
+                  "the table has locks, but its root key was lost or replaced; run dex-lock doctor "
+                  "for the steps to recover");
+    }
+    // A mistyped URL must not make the operator think that a declaration has been withdrawn.
+    const auto remembered = context.config.expected_group(context.memory.group());
+    if (remembered ? remembered != found.active : !found.active && needs_group) {
+      return fail(Errc::bad_config,
+                  "the table at this URL has no locks, or not the ones that " +
+                      (context.config.group ? context.config.group->origin + " names"
+                                            : "this host has used") +
+                      "; check the URL with dex-lock doctor");
+    }
+    return {};
+  };
+  return change_root_key(runtime, context.config, {.must_exist = context.config.group.has_value()},
+                         check, change);
+}
+
 }  // namespace
 
 Result<void> declare_restored(Runtime& runtime, const ClientContext& context, std::uint64_t above) {
@@ -179,27 +203,17 @@ Result<void> check_failover_settings(const Config& config) {
 
 Result<void> change_failover_settings(Runtime& runtime, const ClientContext& context,
                                       const FailoverSettings& settings) {
-  TRY(check_failover_settings(context.config));
-  const auto check = [&](const ServerIdentity& found) -> Result<void> {
-    if (found.has_lost_root) {
-      return fail(Errc::bad_config,
-                  "the table has locks, but its root key was lost or replaced; run dex-lock doctor "
-                  "for the steps to recover");
-    }
-    // A mistyped URL must not make the operator think that a declaration has been withdrawn.
-    const auto remembered = context.config.expected_group(context.memory.group());
-    if (remembered ? remembered != found.active : !found.active && settings.lossless == false) {
-      return fail(Errc::bad_config,
-                  "the table at this URL has no locks, or not the ones that " +
-                      (context.config.group ? context.config.group->origin + " names"
-                                            : "this host has used") +
-                      "; check the URL with dex-lock doctor");
-    }
+  return change_table(runtime, context, settings.lossless == false,
+                      [&](ExternalAdmin& admin) { return admin.change_settings(settings); });
+}
+
+Result<bool> upgrade_table(Runtime& runtime, const ClientContext& context) {
+  bool has_changed = false;
+  TRY(change_table(runtime, context, false, [&](ExternalAdmin& admin) -> AdminResult<void> {
+    TRY_ASSIGN(has_changed, admin.upgrade());
     return {};
-  };
-  return change_root_key(runtime, context.config, {.must_exist = context.config.group.has_value()},
-                         check,
-                         [&](ExternalAdmin& admin) { return admin.change_settings(settings); });
+  }));
+  return has_changed;
 }
 
 Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {

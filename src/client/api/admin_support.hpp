@@ -1,7 +1,7 @@
-// Reports what an administrative command would do on the configured lock servers, so that the
-// program neither recommends it nor asks for confirmation in vain.
+// The calls that administrative commands need besides the public API. Most report what a command
+// would do, so that the program neither recommends it nor asks for confirmation in vain.
 //
-// Threads: any. These calls read the configuration. Only the preview contacts servers.
+// Threads: any. These calls read the configuration. Only the last two contact servers.
 #pragma once
 
 #include "client/backends/capabilities.hpp"
@@ -21,5 +21,7 @@ struct MigrationOptions;
 // Returns the plan for `reconfigure --dry-run`. It leaves an interrupted change unfinished.
 [[nodiscard]] Result<ReconfigurationPlan> preview_reconfiguration(
     const ReconfigurationOptions& options);
+// Implements `dex-lock database --upgrade`. Returns false if the table was upgraded already.
+[[nodiscard]] Result<bool> upgrade_database();
 
 }  // namespace dexlock

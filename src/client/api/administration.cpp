@@ -121,6 +121,12 @@ Result<void> change_database(const DatabaseSettings& settings) {
                                   {settings.lossless_failover, settings.failover_wait});
 }
 
+Result<bool> upgrade_database() {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  SystemRuntime runtime;
+  return upgrade_table(runtime, context);
+}
+
 bool can_migrate_all(const MigrationOptions& options) {
   const auto context = context_of(options.from, "--from");
   return context && all_servers(context->config, &Capabilities::closes_to_new_names);

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
-#include "base/digest.hpp"
 #include "base/try.hpp"
+#include "client/backends/cas/blocking_cas.hpp"
+#include "client/backends/cas/cas_pruning.hpp"
+#include "client/backends/cas/cas_upgrade.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/engine/cluster.hpp"
@@ -16,6 +19,10 @@ namespace dexlock {
 namespace {
 
 using LockNames = std::vector<std::string>;
+
+// Each batch of a prune rewrites all shards, so large batches keep its cost linear.
+constexpr std::size_t kBatchedPruneLocks = 4000;
+constexpr std::size_t kUnbatchedPruneLocks = 1000;
 
 void list_names_from(CasStore& store, const std::string& cursor,
                      const std::shared_ptr<LockNames>& names,
@@ -77,18 +84,41 @@ void add_failover_findings(const CasRoot& root, std::chrono::milliseconds safe_w
   }
 }
 
+// The fullest shard decides when the first new name is refused.
+std::optional<Diagnosis> registry_warning(const CasRoot& root,
+                                          const std::map<std::string, RegistryShard>& shards,
+                                          bool can_upgrade) {
+  if (!root.upgrade.empty() && !are_all_closed(shards)) {
+    return Diagnosis{
+        Grade::warn, "server", "",
+        "an upgrade of the table has not finished, and clients before 0.8.0 are refused",
+        "run dex-lock database --upgrade"};
+  }
+  std::size_t fullest = 0;
+  for (const auto& [key, shard] : shards) {
+    fullest = std::max(fullest, shard.is_closed ? 0 : shard.entries.size());
+  }
+  if (2 * fullest < kShardEntriesMax) {
+    return std::nullopt;
+  }
+  return Diagnosis{Grade::warn, "server", "",
+                   "its lock names use " + std::to_string(100 * fullest / kShardEntriesMax) +
+                       "% of the room for about 78,000, and new names are refused at 100%",
+                   registry_remedy(can_upgrade)};
+}
+
 class CasAdmin final : public ExternalAdmin {
  public:
-  CasAdmin(CasPlace place, CasLocks& locks, const FailoverWait& failover_wait,
-           std::shared_ptr<const bool> is_open, AdminWait wait)
+  CasAdmin(CasPlace place, const FailoverWait& failover_wait, std::shared_ptr<const bool> is_open,
+           AdminWait wait)
       : ExternalAdmin(std::move(is_open), std::move(wait)),
         place_(std::move(place)),
-        locks_(locks),
+        store_(*this, place_.runtime, place_.store, place_.catalog),
         failover_wait_(failover_wait) {}
 
   AdminResult<void> raise_epoch(const Where& where, Epoch least) override {
     TRY(check_member({where.group, where.incarnation, place_.epoch}));
-    return named(place_.epoch >= least ? await_standbys() : store_epoch(least));
+    return named(place_.epoch >= least ? store_.await_standbys() : store_epoch(least));
   }
 
   AdminResult<void> declare_restored(FencingToken above, const std::string& group) override {
@@ -102,19 +132,33 @@ class CasAdmin final : public ExternalAdmin {
       // An operator cannot have checked that the standbys have a raise that is yet to be written.
       const auto checked = root().longest;
       TRY(named(set_wait(*settings.wait)));
-      TRY(named(call([&](auto done) { place_.confirmation.confirm_for_operator(checked, done); })));
+      TRY(named(store_.call(
+          [&](auto done) { place_.confirmation.confirm_for_operator(checked, done); })));
     }
-    return named(store_root([lossless = settings.lossless](CasRoot& root) {
+    return named(store_.store_root([lossless = settings.lossless](CasRoot& root) {
       if (lossless) {
         root = with_lossless_failover(std::move(root), *lossless);
       }
     }));
   }
 
+  AdminResult<bool> upgrade() override {
+    TRY(check_root());
+    return named(upgrade_cas_table(store_));
+  }
+
+  AdminResult<std::optional<Diagnosis>> check_room() override {
+    TRY(check_connected());
+    if (!place_.catalog.root()) {
+      return std::nullopt;
+    }
+    TRY_ASSIGN(const auto shards, named(store_.stored_shards()));
+    return registry_warning(root(), shards, store_.takes_batches());
+  }
+
   AdminResult<std::vector<Diagnosis>> examine() override {
-    TRY_ASSIGN(
-        const auto own,
-        named(call<std::vector<StoreFinding>>([&](auto done) { place_.store.examine(done); })));
+    TRY_ASSIGN(const auto own, named(store_.call<std::vector<StoreFinding>>(
+                                   [&](auto done) { place_.store.examine(done); })));
     const std::optional<CasRoot> root = place_.catalog.root();
     const auto other =
         root && root->lossless ? StoreFinding::When::lossy : StoreFinding::When::lossless;
@@ -127,11 +171,9 @@ class CasAdmin final : public ExternalAdmin {
     if (root && root->timeline > 0) {
       add_failover_findings(*root, place_.catalog.safe_wait(), findings);
     }
-    if (const auto missing = root ? find_unregistered() : LockNames(); !missing) {
+    if (const auto done = root ? examine_registry(*root, findings) : Result<void>(); !done) {
       findings.push_back(
-          {Grade::warn, "server", "", "cannot check the registry: " + missing.error().text});
-    } else if (!missing->empty()) {
-      findings.push_back(missing_registry(*missing));
+          {Grade::warn, "server", "", "cannot check the registry: " + done.error().text});
     }
     TRY(check_connected());
     if (std::string why = failover_wait_.text(); !why.empty()) {
@@ -141,44 +183,29 @@ class CasAdmin final : public ExternalAdmin {
     return findings;
   }
 
+  [[nodiscard]] std::size_t prune_batch_max() const override {
+    return store_.takes_batches() ? kBatchedPruneLocks : kUnbatchedPruneLocks;
+  }
+
   AdminResult<std::vector<std::chrono::seconds>> idle_times(const Where& where,
                                                             const ReadIdleTimes& step) override {
     TRY(check_member(where));
+    TRY_ASSIGN(const auto locks, named(read_locks(step.names)));
     std::vector<std::chrono::seconds> times;
-    for (const std::string& name : step.names) {
-      const auto inspect = [&](auto done) {
-        locks_.inspect(name, [done](const auto& lock) {
-          lock ? done(**lock) : done(std::unexpected(lock.error()));
-        });
-      };
-      TRY_ASSIGN(const auto lock,
-                 await<AdminResult<StoredLock>>(inspect).value_or(named<StoredLock>(closed())));
-      times.push_back(std::chrono::floor<std::chrono::seconds>(place_.quiet_time(lock)));
+    times.reserve(locks.size());
+    for (const StoredLock& lock : locks) {
+      times.push_back(
+          std::chrono::floor<std::chrono::seconds>(place_.quiet_time(lock_in(root(), lock))));
     }
     return times;
   }
 
   AdminResult<std::size_t> remove_locks(const Where& where, const RemoveRecords& step) override {
     TRY(check_member(where));
-    TRY(named(call([&](auto done) {
-      place_.catalog.refresh(CasCatalog::Use::write, place_.runtime.steady_now(), done);
-    })));
-    const CasRoot current = root();
-    std::size_t removed = 0;
-    for (const RemoveRecords::Lock& planned : step.locks) {
-      TRY_ASSIGN(const bool is_gone, named(remove_lock(current, planned)));
-      removed += is_gone ? 1U : 0U;
-    }
-    return removed;
+    return named(remove_cas_locks(store_, step));
   }
 
  private:
-  using RootChange = std::function<void(CasRoot&)>;
-
-  static std::unexpected<Error> closed() {
-    return fail(Errc::no_quorum, "the connection was closed");
-  }
-
   // Adds the server's name to an error.
   template <class T>
   [[nodiscard]] AdminResult<T> named(Result<T> result) const {
@@ -193,7 +220,7 @@ class CasAdmin final : public ExternalAdmin {
   }
 
   [[nodiscard]] AdminResult<void> check_connected() const {
-    return is_connected() ? AdminResult<void>() : named<void>(closed());
+    return is_connected() ? AdminResult<void>() : named<void>(BlockingCas::closed());
   }
   [[nodiscard]] AdminResult<void> check_root() const {
     TRY(check_connected());
@@ -207,66 +234,33 @@ class CasAdmin final : public ExternalAdmin {
   }
   [[nodiscard]] const CasRoot& root() const { return *place_.catalog.root(); }
 
-  template <class T = void, class Start>
-  Result<T> call(const Start& start) {
-    return await<Result<T>>(start).value_or(closed());
-  }
-  Result<CasRead> read(const std::string& key) {
-    return call<CasRead>([&](auto done) { place_.store.read(key, done); });
-  }
-  Result<CasWritten> write(const CasWrite& change) {
-    return call<CasWritten>([&](auto done) { place_.store.write(change, done); });
-  }
-  Result<LockNames> list() {
-    return call<LockNames>([&](auto done) { list_lock_names(place_.store, done); });
-  }
-  Result<void> await_standbys() {
-    return call([&](auto done) { place_.catalog.await_standbys(done); });
-  }
-  Result<void> change_root(const RootChange& change) {
-    return call([&](auto done) { place_.catalog.change_root(change, done); });
-  }
-  Result<void> store_root(const RootChange& change) {
-    TRY(call([&](auto done) { place_.catalog.rewrite_root(change, done); }));
-    return await_standbys();
-  }
-  Result<void> outlast_cached_roots() {
-    std::optional<Timer> timer;
-    return call([&](auto done) {
-      timer.emplace(place_.runtime, [done] { done({}); }).set_after(kCachedRootsExpire);
+  // A key that is absent or unreadable counts as an unused lock. The locks are not converted.
+  Result<std::vector<StoredLock>> read_locks(LockNames names) {
+    for (std::string& name : names) {
+      name.insert(0, kCasLockPrefix);
+    }
+    TRY_ASSIGN(const auto values, store_.read_all(names));
+    std::vector<StoredLock> locks(values.size());
+    std::ranges::transform(values, locks.begin(), [](const CasRead& seen) {
+      return parse_stored_lock(seen.text).value_or(StoredLock{});
     });
+    return locks;
   }
 
-  // These two skip keys that are absent or unreadable, and do not convert the others.
+  // This skips keys that are absent or unreadable, and does not convert the others.
   template <class Visit>
-  Result<void> visit_locks(const Result<LockNames>& names, const Visit& visit) {
-    if (!names) {
-      return std::unexpected(names.error());
-    }
-    for (auto name = names->rbegin(); name != names->rend(); ++name) {
-      TRY_ASSIGN(const auto seen, read(std::string(kCasLockPrefix) + *name));
+  Result<void> visit_locks(const Visit& visit) {
+    return store_.visit(kCasLockPrefix, [&visit](const std::string& name, const CasRead& seen) {
       if (const auto lock = parse_stored_lock(seen.text)) {
-        visit(*name, *lock);
+        visit(name, *lock);
       }
-    }
-    return {};
-  }
-  Result<std::map<std::string, RegistryShard>> read_shards() {
-    std::map<std::string, RegistryShard> shards;
-    for (const char digit : std::string_view("fedcba9876543210")) {
-      const std::string key = std::string(kCasRegistryPrefix) + digit;
-      TRY_ASSIGN(const auto seen, read(key));
-      if (auto shard = parse_shard(seen.text)) {
-        shards.emplace(key, std::move(*shard));
-      }
-    }
-    return shards;
+    });
   }
 
   Result<void> store_epoch(Epoch least) {
     using Replication = CasStore::Replication;
     TRY_ASSIGN(const auto state,
-               call<Replication>([&](auto done) { place_.store.await_standbys(done); }));
+               store_.call<Replication>([&](auto done) { place_.store.await_standbys(done); }));
     if (state == Replication::unknown) {
       return fail(Errc::not_permitted,
                   "this user cannot see whether the standbys have received a change, so a failover "
@@ -276,8 +270,8 @@ class CasAdmin final : public ExternalAdmin {
     if (state == Replication::behind) {
       return std::unexpected(lagging_standby_error());
     }
-    TRY(store_root([least](CasRoot& root) { root = with_epoch(std::move(root), least); }));
-    return outlast_cached_roots();
+    TRY(store_.store_root([least](CasRoot& root) { root = with_epoch(std::move(root), least); }));
+    return store_.pause(kCachedRootsExpire);
   }
 
   // If only the root was lost, the other keys show how far it had advanced.
@@ -290,14 +284,21 @@ class CasAdmin final : public ExternalAdmin {
         found.longest = std::max(found.longest, bounds.longest);
       }
     };
-    TRY_ASSIGN(const auto shards, read_shards());
-    for (const auto& [key, shard] : shards) {
+    const auto note_shard = [&](const RegistryShard& shard) {
       found.generation = std::max(found.generation, shard.generation);
+      found.upgrade = shard.is_closed ? std::string(kUpgradeDecided) : found.upgrade;
       for (const auto& entry : shard.entries) {
         note_bounds(entry.second);
       }
+    };
+    TRY_ASSIGN(const auto shards, store_.stored_shards());
+    std::ranges::for_each(shards | std::views::values, note_shard);
+    if (store_.takes_batches()) {
+      TRY(store_.visit(kCasEntryPrefix, [&](const std::string&, const CasRead& seen) {
+        note_shard(parse_shard(seen.text).value_or(RegistryShard{}));
+      }));
     }
-    TRY(visit_locks(list(), [&](const std::string&, const StoredLock& lock) {
+    TRY(visit_locks([&](const std::string&, const StoredLock& lock) {
       note_bounds(lock.registered);
       found.generation = std::max(found.generation, lock.generation);
       found.epoch = std::max(found.epoch, Epoch{lock.durable.promised.epoch});
@@ -308,9 +309,10 @@ class CasAdmin final : public ExternalAdmin {
                       ", so its tokens are unknown; pass --above with the highest token that may "
                       "have been granted");
     }
-    return store_root([found, above, group](CasRoot& root) {
+    return store_.store_root([found, above, group](CasRoot& root) {
       root.generation = std::max(root.generation, found.generation);
       root.epoch = std::max(root.epoch, found.epoch);
+      root.upgrade = found.upgrade.empty() ? root.upgrade : found.upgrade;
       root = after_restore(covering(std::move(root), found.longest), above.value);
       // Clients form a group only in the first epoch.
       if (!root.active && (!group.empty() || root.epoch != Epoch{1})) {
@@ -322,7 +324,7 @@ class CasAdmin final : public ExternalAdmin {
 
   // A lowering is announced first, and the leases are checked again once all clients know of it.
   Result<void> set_wait(std::chrono::milliseconds wait) {
-    TRY(call([&](auto done) { place_.catalog.raise_wait(wait, done); }));
+    TRY(store_.call([&](auto done) { place_.catalog.raise_wait(wait, done); }));
     if (root().longest == wait) {
       return {};
     }
@@ -331,10 +333,10 @@ class CasAdmin final : public ExternalAdmin {
     }
     TRY(check_leases(wait));
     const WaitLowering lowering{wait, std::string(place_.runtime.new_client_id().text)};
-    TRY(change_root([lowering](CasRoot& root) { root.lowering = lowering; }));
-    TRY(outlast_cached_roots());
+    TRY(store_.change_root([lowering](CasRoot& root) { root.lowering = lowering; }));
+    TRY(store_.pause(kCachedRootsExpire));
     Result<void> checked = check_leases(wait);  // The announcement is withdrawn even if this fails.
-    TRY(change_root([lowering, is_safe = checked.has_value()](CasRoot& root) {
+    TRY(store_.change_root([lowering, is_safe = checked.has_value()](CasRoot& root) {
       if (root.lowering == lowering) {
         root.longest = is_safe && root.settled ? lowering.to : root.longest;
         root.lowering = {};
@@ -351,8 +353,8 @@ class CasAdmin final : public ExternalAdmin {
 
   Result<void> check_leases(std::chrono::milliseconds wait) {
     Result<void> verdict;
-    TRY(visit_locks(list(), [&](const std::string& name, const StoredLock& lock) {
-      if (const auto span = longest_span(lock); span > wait) {
+    TRY(visit_locks([&](const std::string& name, const StoredLock& lock) {
+      if (const auto span = longest_span(lock); span > wait && verdict) {
         verdict = wait_not_lowered(
             "the lock " + name + " has a holder or waiter whose timeouts add up to " +
             duration_text(span) +
@@ -362,95 +364,73 @@ class CasAdmin final : public ExternalAdmin {
     return verdict;
   }
 
-  // Returns those of the locks that have no registry entry, in the order of the registry.
-  Result<LockNames> without_entry(const LockNames& names) {
+  // Returns those of the locks that have no registry entry. An upgrade moves entries from the shards
+  // to their own keys, so the shards are read first.
+  Result<LockNames> without_entry(LockNames names) {
     if (names.empty()) {
       return names;
     }
-    TRY_ASSIGN(auto shards, read_shards());
-    std::map<std::string, std::string> by_entry;
-    for (const std::string& name : names) {
-      const RegistryPlace at = registry_place(sha256_hex(name));
-      if (!shards[at.key].entries.contains(at.entry)) {
-        by_entry.emplace(at.key + at.entry, name);
-      }
-    }
-    LockNames missing;
-    for (const auto& [entry, name] : by_entry) {
-      missing.push_back(name);
-    }
-    return missing;
+    TRY_ASSIGN(auto shards, store_.stored_shards());
+    TRY_ASSIGN(const auto own,
+               store_.takes_batches() ? store_.names(kCasEntryPrefix) : LockNames());
+    std::erase_if(names, [&](const std::string& name) {
+      const RegistryPlace at = registry_place_of_lock(name);
+      const RegistryShard& shard = shards[at.key];
+      return shard.entries.contains(at.entry) ||
+             (shard.is_closed && std::ranges::binary_search(own, name));
+    });
+    return names;
   }
 
   // Finds the locks whose keys claim an entry that does not exist. It reads the registry twice,
   // because a lock may be registered between the first read and that of its key.
   Result<LockNames> find_unregistered() {
-    TRY_ASSIGN(const auto names, list());
+    TRY_ASSIGN(auto names, store_.names(kCasLockPrefix));
+    TRY_ASSIGN(names, without_entry(std::move(names)));
+    TRY_ASSIGN(const auto locks, read_locks(names));
     LockNames suspects;
-    TRY(visit_locks(without_entry(names), [&](const std::string& name, const StoredLock& lock) {
-      if (lock.registered.count > 0) {
-        suspects.push_back(name);
+    for (std::size_t at = 0; at < names.size(); ++at) {
+      if (locks[at].registered.count > 0) {
+        suspects.push_back(names[at]);
       }
-    }));
-    return without_entry(suspects);
+    }
+    return without_entry(std::move(suspects));
   }
 
-  [[nodiscard]] Diagnosis missing_registry(const LockNames& locks) const {
+  Result<void> examine_registry(const CasRoot& current, std::vector<Diagnosis>& findings) {
+    TRY_ASSIGN(const auto shards, store_.stored_shards());
+    if (auto warning = registry_warning(current, shards, store_.takes_batches())) {
+      findings.push_back(std::move(*warning));
+    } else if (are_all_closed(shards)) {
+      findings.push_back(
+          {Grade::ok, "server", "",
+           "the table is upgraded, so it takes any number of lock names, and refuses "
+           "clients before 0.8.0"});
+    }
+    TRY_ASSIGN(const auto missing, find_unregistered());
+    if (!missing.empty()) {
+      const RegistryPlace at = registry_place_of_lock(missing.front());
+      const auto shard = shards.find(at.key);
+      findings.push_back(
+          missing_registry(shard != shards.end() && shard->second.is_closed
+                               ? "the row " + at.own_key
+                               : std::string(place_.wording.registry_shard) + at.key.back(),
+                           missing));
+    }
+    return {};
+  }
+
+  [[nodiscard]] Diagnosis missing_registry(const std::string& part, const LockNames& locks) const {
     return {Grade::warn, "server", "",
-            std::string(place_.wording.registry_shard) +
-                registry_place(sha256_hex(locks.front())).key.back() +
-                " is missing or incomplete, so the lock " + locks.front() +
+            part + " is missing or incomplete, so the lock " + locks.front() +
                 (locks.size() > 1 ? " and " + std::to_string(locks.size() - 1) + " more" : "") +
                 " could get two holders after another deletion, and pruned locks may repeat their "
                 "tokens",
             std::string(place_.wording.registry_advice)};
   }
 
-  // Removes an unused lock, and keeps its tokens increasing. Returns false if a step loses a race.
-  Result<bool> remove_lock(const CasRoot& current, const RemoveRecords::Lock& planned) {
-    const std::string key = std::string(kCasLockPrefix) + planned.name;
-    TRY_ASSIGN(const auto seen, read(key));
-    CasWritten version = seen.version;
-    // A placeholder has no state. If a client is still creating the lock, it starts over.
-    if (seen.text != kPlaceholderText) {
-      auto stored = parse_stored_lock(seen.text);
-      if (!stored || stored->generation > current.generation) {
-        return false;
-      }
-      StoredLock lock = lock_in(current, std::move(*stored));
-      if (lock.durable.accepted != planned.accepted || !is_disposable(lock.durable.value) ||
-          !lock.queue.empty()) {
-        return false;
-      }
-      const RegistryPlace registry = registry_place(sha256_hex(planned.name));
-      TRY_ASSIGN(auto shard, call<std::optional<CasCatalog::Shard>>([&](auto done) {
-                   place_.catalog.read_shard(current, registry.key, done);
-                 }));
-      if (!shard) {
-        return false;
-      }
-      // The lock is marked as unregistered, so that its next grant must write the shard first.
-      lock.registered = kBeingPruned;
-      ++lock.serial;
-      TRY_ASSIGN(version, write({key, seen.version, current.timeline, stored_lock_text(lock)}));
-      if (!version) {
-        return false;
-      }
-      // A higher floor replaces its entry. This fails if the shard has changed since it was read.
-      unregister_lock(shard->content, registry.entry, lock.durable.value->count);
-      TRY_ASSIGN(const auto raised, call<CasWritten>([&](auto done) {
-                   place_.catalog.write_shard(current, registry.key, *shard, done);
-                 }));
-      if (!raised) {
-        return false;
-      }
-    }
-    TRY_ASSIGN(const auto deleted, write({key, *version, current.timeline, std::nullopt}));
-    return deleted.has_value();
-  }
-
   const CasPlace place_;  // This is a copy, so that errors can be named after the link has closed.
-  CasLocks& locks_;
+  BlockingCas store_;
   const FailoverWait& failover_wait_;
 };
 
@@ -460,11 +440,10 @@ void list_lock_names(CasStore& store, const CasStore::Handler<std::vector<std::s
   list_names_from(store, {}, std::make_shared<LockNames>(), handler);
 }
 
-std::unique_ptr<ExternalAdmin> make_cas_admin(const CasPlace& place, CasLocks& locks,
+std::unique_ptr<ExternalAdmin> make_cas_admin(const CasPlace& place,
                                               const FailoverWait& failover_wait,
                                               std::shared_ptr<const bool> is_open, AdminWait wait) {
-  return std::make_unique<CasAdmin>(place, locks, failover_wait, std::move(is_open),
-                                    std::move(wait));
+  return std::make_unique<CasAdmin>(place, failover_wait, std::move(is_open), std::move(wait));
 }
 
 }  // namespace dexlock

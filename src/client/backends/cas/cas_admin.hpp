@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/backends/cas/cas_locks.hpp"
+#include "client/backends/cas/cas_lock.hpp"
 #include "client/backends/cas/failover_wait.hpp"
 
 namespace dexlock {
@@ -17,7 +17,7 @@ namespace dexlock {
 void list_lock_names(CasStore& store, const CasStore::Handler<std::vector<std::string>>& handler);
 
 // The link's parts must exist for as long as `is_open` is true.
-[[nodiscard]] std::unique_ptr<ExternalAdmin> make_cas_admin(const CasPlace& place, CasLocks& locks,
+[[nodiscard]] std::unique_ptr<ExternalAdmin> make_cas_admin(const CasPlace& place,
                                                             const FailoverWait& failover_wait,
                                                             std::shared_ptr<const bool> is_open,
                                                             AdminWait wait);

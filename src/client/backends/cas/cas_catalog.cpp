@@ -32,9 +32,13 @@ Error contended_error() {
           "native servers"};
 }
 
-Error full_registry_error() {
-  return {Errc::store_full,
-          "it has too many lock names; remove the unused ones with dex-lock prune"};
+std::string registry_remedy(bool can_upgrade) {
+  return std::string("remove the unused ones with dex-lock prune") +
+         (can_upgrade ? ", or lift the limit with dex-lock database --upgrade" : "");
+}
+
+Error full_registry_error(bool can_upgrade) {
+  return {Errc::store_full, "it has too many lock names; " + registry_remedy(can_upgrade)};
 }
 
 Error lagging_standby_error() {
@@ -237,37 +241,70 @@ void CasCatalog::await_standbys(Handler<void> handler) {
   });
 }
 
+std::optional<CasCatalog::Shard> CasCatalog::usable_shard(
+    const CasRoot& root, const std::string& key, const CasRead& seen,
+    const Handler<std::optional<Shard>>& handler) {
+  auto shard = seen.version.empty() ? std::optional(RegistryShard{}) : parse_shard(seen.text);
+  if (!shard) {
+    handler(foreign_key(key));
+  } else if (seen.timeline != root.timeline) {
+    distrust_root();
+    handler(std::nullopt);
+  } else if (shard->generation > root.generation) {
+    catch_up(shard->generation, [handler](const Result<void>& done) {
+      done ? handler(std::nullopt) : handler(std::unexpected(done.error()));
+    });
+  } else {
+    return Shard{shard_in(root, std::move(*shard)), key, seen.version};
+  }
+  return std::nullopt;
+}
+
 void CasCatalog::read_shard(const CasRoot& root, const std::string& key,
                             Handler<std::optional<Shard>> handler) {
   store_.read(key, [this, root, key, handler = std::move(handler)](const Result<CasRead>& seen) {
     if (!seen) {
       handler(std::unexpected(seen.error()));
-      return;
-    }
-    auto shard = seen->version.empty() ? std::optional(RegistryShard{}) : parse_shard(seen->text);
-    if (!shard) {
-      handler(foreign_key(key));
-    } else if (seen->timeline != root.timeline) {
-      distrust_root();
-      handler(std::nullopt);
-    } else if (shard->generation > root.generation) {
-      catch_up(shard->generation, [handler](const Result<void>& done) {
-        done ? handler(std::nullopt) : handler(std::unexpected(done.error()));
-      });
-    } else {
-      handler(Shard{shard_in(root, std::move(*shard)), seen->version});
+    } else if (auto shard = usable_shard(root, key, *seen, handler)) {
+      handler(std::move(shard));
     }
   });
 }
 
-void CasCatalog::write_shard(const CasRoot& root, const std::string& key, Shard shard,
-                             Handler<CasWritten> handler) {
+// prune raises the floor before it deletes a lock's own key, so one snapshot shows at least one.
+void CasCatalog::read_registry(const CasRoot& root, const RegistryPlace& place,
+                               Handler<std::optional<Shard>> handler) {
+  if (!store_.takes_batches()) {
+    read_shard(root, place.key, std::move(handler));
+    return;
+  }
+  store_.read_batch({place.key, place.own_key}, [this, root, place, handler = std::move(handler)](
+                                                    const Result<std::vector<CasRead>>& seen) {
+    if (!seen) {
+      handler(std::unexpected(seen.error()));
+      return;
+    }
+    auto shard = usable_shard(root, place.key, seen->front(), handler);
+    if (!shard) {
+      return;
+    }
+    if (!shard->content.is_closed) {
+      handler(std::move(shard));
+    } else if (auto own = usable_shard(root, place.own_key, seen->back(), handler)) {
+      own->content = own_registry(shard->content, std::move(own->content), place.entry);
+      handler(std::move(own));
+    }
+  });
+}
+
+void CasCatalog::write_shard(const CasRoot& root, Shard shard, Handler<CasWritten> handler) {
   if (shard.content.entries.size() > kShardEntriesMax) {
-    handler(std::unexpected(full_registry_error()));
+    handler(std::unexpected(full_registry_error(store_.takes_batches())));
     return;
   }
   ++shard.content.serial;
-  store_.write({key, shard.version, root.timeline, shard_text(shard.content)}, std::move(handler));
+  store_.write({shard.key, shard.version, root.timeline, shard_text(shard.content)},
+               std::move(handler));
 }
 
 }  // namespace dexlock

@@ -24,7 +24,8 @@ namespace dexlock {
 inline constexpr std::chrono::seconds kCachedRootsExpire{15};
 
 [[nodiscard]] Error contended_error();
-[[nodiscard]] Error full_registry_error();
+[[nodiscard]] Error full_registry_error(bool can_upgrade);
+[[nodiscard]] std::string registry_remedy(bool can_upgrade);
 [[nodiscard]] Error lagging_standby_error();
 // A full disk has the same code as full_registry_error(), so this is the one place that reads its text.
 [[nodiscard]] bool is_full_registry(const Error& error);
@@ -42,6 +43,7 @@ class CasCatalog {
   enum class Use { read, write, hold };
   struct Shard {
     RegistryShard content;  // This is converted to the root's generation.
+    std::string key;
     std::string version;
   };
   template <class T>
@@ -84,8 +86,10 @@ class CasCatalog {
   // on or another client has changed the shard.
   void read_shard(const CasRoot& root, const std::string& key,
                   Handler<std::optional<Shard>> handler);
-  void write_shard(const CasRoot& root, const std::string& key, Shard shard,
-                   Handler<CasWritten> handler);
+  // Returns the shard in which this lock registers, which is its own if the shared one is closed.
+  void read_registry(const CasRoot& root, const RegistryPlace& place,
+                     Handler<std::optional<Shard>> handler);
+  void write_shard(const CasRoot& root, Shard shard, Handler<CasWritten> handler);
 
   // Fails if a standby is known to lack an acknowledged write.
   void await_standbys(Handler<void> handler);
@@ -111,6 +115,10 @@ class CasCatalog {
   void update_root(Update update);
   // Calls `then` if the write succeeds. Otherwise the update fails or starts over.
   void write_for(const Update& update, CasWrite change, std::function<void()> then);
+  // Returns nothing if it has passed the outcome to `handler` instead.
+  [[nodiscard]] std::optional<Shard> usable_shard(const CasRoot& root, const std::string& key,
+                                                  const CasRead& seen,
+                                                  const Handler<std::optional<Shard>>& handler);
   [[nodiscard]] Result<std::optional<CasRoot>> root_in(const CasRead& seen) const;
   void keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored, SteadyTime read_at);
 

@@ -137,7 +137,7 @@ class CasLink final : public Link {
   }
 
   std::unique_ptr<ExternalAdmin> admin(const AdminWait& wait) override {
-    return make_cas_admin(*place_, *locks_, *wait_, alive_.watch(), wait);
+    return make_cas_admin(*place_, *wait_, alive_.watch(), wait);
   }
 
   void watch(const Where& where, const std::string& name, const ClientId& client,

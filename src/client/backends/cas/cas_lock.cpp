@@ -5,7 +5,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/digest.hpp"
 #include "client/backends/cas/cas_moves.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
@@ -91,7 +90,7 @@ std::chrono::milliseconds CasPlace::quiet_time(const StoredLock& lock) const {
 CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served)
     : place_(place),
       key_(std::string(kCasLockPrefix) + name),
-      registry_(registry_place(sha256_hex(name))),
+      registry_(registry_place_of_lock(name)),
       on_served_(std::move(on_served)),
       tickets_(place.runtime, [this](Post post) { write_deferred(std::move(post)); }),
       next_attempt_(place.runtime, [this] { attempt(); }) {}
@@ -301,7 +300,7 @@ void CasLock::load() {
 
 // Derives the state of an absent key or a placeholder from the registry.
 void CasLock::resolve(const std::string& version) {
-  place_.catalog.read_shard(root_, registry_.key, [this, version](const auto& shard) {
+  place_.catalog.read_registry(root_, registry_, [this, version](const auto& shard) {
     if (!proceeds(shard)) {
       return;
     }
@@ -477,21 +476,20 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
     }
     register_lock((*shard)->content, registry_.entry, bounds);
     plan.next.registered = (*shard)->content.entries.at(registry_.entry);
-    place_.catalog.write_shard(root_, registry_.key, std::move(**shard),
-                               [this, plan](const Result<CasWritten>& written) mutable {
-                                 if (!proceeds(written)) {
-                                   return;
-                                 }
-                                 if (const LockBounds& old = known_->lock.registered;
-                                     old.count > 0) {
-                                   registration_ = {old, plan.next.registered};
-                                 }
-                                 write(std::move(plan));
-                               });
+    place_.catalog.write_shard(
+        root_, std::move(**shard), [this, plan](const Result<CasWritten>& written) mutable {
+          if (!proceeds(written)) {
+            return;
+          }
+          if (const LockBounds& old = known_->lock.registered; old.count > 0) {
+            registration_ = {old, plan.next.registered};
+          }
+          write(std::move(plan));
+        });
   };
   // An earlier read is as good as a new one, because the write fails if the shard has changed.
   shard_ ? on_shard(std::exchange(shard_, std::nullopt))
-         : place_.catalog.read_shard(root_, registry_.key, std::move(on_shard));
+         : place_.catalog.read_registry(root_, registry_, std::move(on_shard));
 }
 
 void CasLock::write(Plan&& plan) {

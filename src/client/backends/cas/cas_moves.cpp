@@ -21,7 +21,7 @@ void rewrite_registry_entry(const CasPlace& place, MovingLock lock, CasCatalog::
       {lock.key, lock.version, lock.root.timeline, stored_lock_text(lock.stored)},
       [&place, lock, shard = std::move(shard), handler](const Result<CasWritten>& written) {
         if (written && *written) {
-          place.catalog.write_shard(lock.root, lock.registry.key, shard, handler);
+          place.catalog.write_shard(lock.root, shard, handler);
         } else {
           handler(written);
         }
@@ -43,7 +43,7 @@ void secure_moving_lock(const CasPlace& place, const MovingLock& lock,
     }
     return !result || !*result;
   };
-  place.catalog.read_shard(lock.root, lock.registry.key, [=, &place](auto shard) {
+  place.catalog.read_registry(lock.root, lock.registry, [=, &place](auto shard) {
     if (has_failed(shard)) {
       return;
     }

@@ -24,7 +24,7 @@ class CasWriteCheck : public std::enable_shared_from_this<CasWriteCheck> {
 
   void start() {
     if (place_.catalog.root()) {
-      check_room("0123456789abcdef");
+      check_room(kShardDigits);
       return;
     }
     place_.store.check_table(step<bool>([this](bool exists) { exists ? read() : finish(took_); }));
@@ -40,9 +40,10 @@ class CasWriteCheck : public std::enable_shared_from_this<CasWriteCheck> {
 
   void check_room(std::string_view shards) {
     const auto on_shard = [this, shards](const std::optional<CasCatalog::Shard>& shard) {
-      const std::size_t names = shard ? shard->content.entries.size() : 0;
+      const std::size_t names =
+          shard && !shard->content.is_closed ? shard->content.entries.size() : 0;
       if (names >= kShardEntriesMax) {
-        finish(std::unexpected(full_registry_error()));
+        finish(std::unexpected(full_registry_error(place_.store.takes_batches())));
       } else {
         names < kShardNearlyFull || shards.size() == 1 ? read() : check_room(shards.substr(1));
       }

@@ -12,8 +12,10 @@ namespace {
 
 constexpr std::string_view kRootHeader = "dex-lock-root-1";
 constexpr std::string_view kExtendedRootHeader = "dex-lock-root-2";
+constexpr std::string_view kUpgradedRootHeader = "dex-lock-root-3";
 constexpr std::size_t kRootFields = 9;
 constexpr std::size_t kExtendedRootFields = 14;
+constexpr std::size_t kUpgradedRootFields = 15;
 
 std::string_view or_dash(const std::string& text) {
   return text.empty() ? std::string_view("-") : text;
@@ -47,29 +49,38 @@ bool read_root_extension(const Fields& part, CasRoot& root) {
   if (part[13] != "-") {
     root.lowering = {std::chrono::milliseconds(*lower), std::string(part[13])};
   }
-  return true;
+  if (part.size() == kUpgradedRootFields) {
+    root.upgrade = part[14];
+  }
+  return root.upgrade.empty() || is_id_text(root.upgrade);
 }
 
 }  // namespace
 
 std::string root_text(const CasRoot& root) {
-  const bool is_extended =
-      root.epoch != Epoch{1} || root.lossless || root.intact > 0 || !root.lowering.id.empty();
-  std::string text;
-  append(text, is_extended ? kExtendedRootHeader : kRootHeader, ' ', root.incarnation, ' ',
-         or_dash(root.group), root.active ? " active " : " forming ", root.generation,
+  const bool is_upgraded = !root.upgrade.empty();
+  const bool is_extended = is_upgraded || root.epoch != Epoch{1} || root.lossless ||
+                           root.intact > 0 || !root.lowering.id.empty();
+  std::string text(is_upgraded   ? kUpgradedRootHeader
+                   : is_extended ? kExtendedRootHeader
+                                 : kRootHeader);
+  append(text, ' ', root.incarnation, ' ', or_dash(root.group),
+         root.active ? " active " : " forming ", root.generation,
          root.settled ? " settled " : " waiting ", root.timeline, ' ', or_dash(root.system), ' ',
          root.longest.count());
   if (is_extended) {
     append(text, ' ', root.epoch.value, root.lossless ? " lossless " : " lossy ", root.intact, ' ',
            root.lowering.to.count(), ' ', or_dash(root.lowering.id));
   }
+  if (is_upgraded) {
+    append(text, ' ', root.upgrade);
+  }
   return text;
 }
 
 std::optional<CasRoot> parse_root(std::string_view text) {
-  const auto fields = split_fields(text, ' ', kExtendedRootFields);
-  if (!fields || (fields->size() != kRootFields && fields->size() != kExtendedRootFields)) {
+  const auto fields = split_fields(text, ' ', kUpgradedRootFields);
+  if (!fields || (fields->size() != kRootFields && fields->size() < kExtendedRootFields)) {
     return std::nullopt;
   }
   const Fields& part = *fields;
@@ -92,7 +103,7 @@ std::optional<CasRoot> parse_root(std::string_view text) {
   if (root.generation == 1 && !root.settled) {
     return std::nullopt;
   }
-  if (part.size() == kExtendedRootFields && !read_root_extension(part, root)) {
+  if (part.size() >= kExtendedRootFields && !read_root_extension(part, root)) {
     return std::nullopt;
   }
   return root_text(root) == text ? std::optional(root) : std::nullopt;

@@ -27,6 +27,8 @@ struct WaitLowering {
   friend bool operator==(const WaitLowering&, const WaitLowering&) = default;
 };
 
+inline constexpr std::string_view kUpgradeDecided = "upgraded";
+
 struct CasRoot {
   std::string incarnation;
   std::string group;  // This is empty until a group is proposed.
@@ -41,6 +43,9 @@ struct CasRoot {
   bool lossless = false;       // The operator has declared that a failover loses no writes.
   std::uint64_t intact = 0;    // This many of the latest generations began without a loss.
   WaitLowering lowering = {};  // Its ID is empty if there is none.
+  // Versions before 0.8.0 can read a root only if this is empty. It has the ID of an upgrade that
+  // may still be withdrawn, and then kUpgradeDecided.
+  std::string upgrade = {};
   friend bool operator==(const CasRoot&, const CasRoot&) = default;
 
   // No write of this generation or of a later one has been lost.

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include "base/digest.hpp"
 #include "base/fields.hpp"
+#include "client/backends/cas/rules/moved_mark.hpp"
 #include "protocol/record/ids.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::string_view kShardHeader = "dex-lock-registry-1";
+constexpr std::string_view kClosedShardHeader = "dex-lock-registry-2";
 
 }  // namespace
 
@@ -16,9 +19,41 @@ LockBounds highest_bounds(const LockBounds& a, const LockBounds& b) {
   return {.count = std::max(a.count, b.count), .longest = std::max(a.longest, b.longest)};
 }
 
+std::vector<std::string> shard_keys() {
+  std::vector<std::string> keys;
+  for (const char digit : kShardDigits) {
+    keys.push_back(std::string(kCasRegistryPrefix) + digit);
+  }
+  return keys;
+}
+
 RegistryPlace registry_place(std::string_view digest) {
   return {.key = std::string(kCasRegistryPrefix) + digest.front(),
           .entry = std::string(digest.substr(1, 16))};
+}
+
+RegistryPlace registry_place_of_lock(const std::string& name) {
+  RegistryPlace place = registry_place(sha256_hex(name));
+  place.own_key = std::string(kCasEntryPrefix) + name;
+  return place;
+}
+
+LockBounds bounds_in(const RegistryShard& shard, const std::string& entry) {
+  const auto found = shard.entries.find(entry);
+  return found == shard.entries.end() ? LockBounds{} : found->second;
+}
+
+// Every registration raises the count, so the entry with the higher count is the later one.
+RegistryShard own_registry(const RegistryShard& closed, RegistryShard own,
+                           const std::string& entry) {
+  own.floor = std::max(own.floor, closed.floor);
+  if (const LockBounds old = bounds_in(closed, entry); old.count > bounds_in(own, entry).count) {
+    own.entries = {{entry, old}};
+    if (const auto gate = moved_gate(closed, entry)) {
+      set_moved_mark(own, entry, *gate);
+    }
+  }
+  return own;
 }
 
 void register_lock(RegistryShard& shard, const std::string& entry, const LockBounds& bounds) {
@@ -34,8 +69,8 @@ void unregister_lock(RegistryShard& shard, const std::string& entry, std::uint64
 
 std::string shard_text(const RegistryShard& shard) {
   std::string text;
-  append(text, kShardHeader, ' ', shard.generation, ' ', shard.serial, ' ', shard.floor, ' ',
-         shard.entries.size());
+  append(text, shard.is_closed ? kClosedShardHeader : kShardHeader, ' ', shard.generation, ' ',
+         shard.serial, ' ', shard.floor, ' ', shard.entries.size());
   for (const auto& [entry, bounds] : shard.entries) {
     append(text, ' ', entry, ':', bounds.count, ':', bounds.longest.count());
   }
@@ -45,7 +80,8 @@ std::string shard_text(const RegistryShard& shard) {
 std::optional<RegistryShard> parse_shard(std::string_view text) {
   constexpr std::size_t kHead = 5;
   const auto fields = split_fields(text, ' ', kHead + kShardEntriesMax);
-  if (!fields || fields->size() < kHead || fields->front() != kShardHeader) {
+  if (!fields || fields->size() < kHead ||
+      (fields->front() != kShardHeader && fields->front() != kClosedShardHeader)) {
     return std::nullopt;
   }
   const auto generation = parse_number((*fields)[1], kGenerationMax);
@@ -55,7 +91,11 @@ std::optional<RegistryShard> parse_shard(std::string_view text) {
   if (!generation || *generation == 0 || !serial || !floor || size != fields->size() - kHead) {
     return std::nullopt;
   }
-  RegistryShard shard{.generation = *generation, .serial = *serial, .floor = *floor, .entries = {}};
+  RegistryShard shard{.generation = *generation,
+                      .serial = *serial,
+                      .floor = *floor,
+                      .entries = {},
+                      .is_closed = fields->front() == kClosedShardHeader};
   for (std::size_t at = kHead; at < fields->size(); ++at) {
     const auto parts = split_fields((*fields)[at], ':', 3);
     if (!parts || parts->size() != 3) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/backends/cas/rules/cas_root.hpp"
 
@@ -32,15 +33,29 @@ inline constexpr std::size_t kShardEntriesMax = 5000;
 struct RegistryPlace {
   std::string key;
   std::string entry;
+  std::string own_key = {};  // The lock registers here once its shard is closed.
 };
+inline constexpr std::string_view kShardDigits = "0123456789abcdef";
+[[nodiscard]] std::vector<std::string> shard_keys();
 [[nodiscard]] RegistryPlace registry_place(std::string_view digest);
+[[nodiscard]] RegistryPlace registry_place_of_lock(const std::string& name);
 
 struct RegistryShard {
   std::uint64_t generation = 1;
   std::uint64_t serial = 0;  // Every write increases it, so every write changes the version.
   std::uint64_t floor = 0;   // A lock without an entry counts from here.
   std::map<std::string, LockBounds> entries;
+  // An upgrade closes each shard. A closed shard keeps the floor, but no entry is added or raised.
+  bool is_closed = false;
 };
+
+// Returns the entry, or zero bounds if there is none.
+[[nodiscard]] LockBounds bounds_in(const RegistryShard& shard, const std::string& entry);
+// Returns the registry of a lock whose shard is closed. That is a shard with just this lock's entry,
+// which is stored under `own_key`. `own` is the value of that key, or empty. Both shards must be
+// converted to one generation.
+[[nodiscard]] RegistryShard own_registry(const RegistryShard& closed, RegistryShard own,
+                                         const std::string& entry);
 
 // Raises the entry to at least `bounds`. A stand-in's token follows from the entry and the floor,
 // so this always raises the count above both. An old observation then never fits a later one.

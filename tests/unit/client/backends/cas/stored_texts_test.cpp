@@ -69,6 +69,19 @@ TEST(CasRootText, UsesTheSecondFormatOnlyForItsFeatures) {
   }
 }
 
+TEST(CasRootText, HasTheThirdFormatFromTheStartOfAnUpgrade) {
+  CasRoot root = parse_root(kRoot).value();
+  const std::string head = replaced(kRoot, "root-1", "root-3") + " 1 lossy 0 0 -";
+  for (const char* upgrade : {"op7", "upgraded"}) {
+    root.upgrade = upgrade;
+    EXPECT_EQ(root_text(root), head + ' ' + upgrade);
+    EXPECT_EQ(parse_root(root_text(root)), root);
+  }
+  for (const char* tail : {"", " ", " a=b", " upgraded 1"}) {
+    EXPECT_FALSE(parse_root(head + tail)) << tail;
+  }
+}
+
 TEST(SafeWaitText, ReadsAndWritesTheSample) {
   const std::string sample = "dex-lock-safe-wait-1 60000 3 2";
   const CasRoot root = parse_root(kRoot).value();
@@ -115,8 +128,24 @@ TEST(CasShardText, ReadsAndWritesTheSample) {
   EXPECT_EQ(place.entry, "0a1b2c3d4e5f6071");
 }
 
+TEST(CasShardText, AClosedShardPassesItsFloorAndTheLaterEntryToALocksOwnKey) {
+  const std::string text = replaced(kShard, "registry-1", "registry-2");
+  const RegistryShard closed = parse_shard(text).value();
+  EXPECT_TRUE(closed.is_closed);
+  EXPECT_EQ(shard_text(closed), text);
+  const auto own = [&closed](const std::string& entries) {
+    return shard_text(own_registry(
+        closed, parse_shard("dex-lock-registry-1 2 4 7 " + entries).value(), "0a1b2c3d4e5f6071"));
+  };
+  const std::string head = "dex-lock-registry-1 2 4 1005 1 0a1b2c3d4e5f6071:";
+  EXPECT_EQ(own("0"), head + "2001:35000");
+  EXPECT_EQ(own("1 0a1b2c3d4e5f6071:1001:9000"), head + "2001:35000");
+  EXPECT_EQ(own("1 0a1b2c3d4e5f6071:2002:9000"), head + "2002:9000");
+  EXPECT_EQ(registry_place_of_lock("user:7").own_key, "entry/user:7");
+}
+
 TEST(CasShardText, RefusesDamage) {
-  for (const auto& [part, by] : {std::pair{"registry-1", "registry-2"},
+  for (const auto& [part, by] : {std::pair{"registry-1", "registry-3"},
                                  {"-1 2 ", "-1 0 "},
                                  {"1005 2", "1005 3"},
                                  {"1005", "1099511627776"},

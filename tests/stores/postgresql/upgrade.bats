@@ -1,0 +1,185 @@
+# Many lock names in a real PostgreSQL table: its limit, dex-lock database --upgrade, and prune.
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster.bash
+load ../../lib/json.bash
+load ../../lib/holders.bash
+load ../../lib/postgresql.bash
+load ../../lib/released_programs.bash
+
+setup_file() { postgresql_setup_file; }
+teardown_file() { postgresql_teardown_file; }
+
+setup() {
+  postgresql_setup
+  commands_setup "$URL"
+}
+
+teardown() {
+  [ -z "${PLACE-}" ] || cluster_teardown
+}
+
+sql() {
+  postgresql sql "$SERVER" -c "$1"
+}
+
+# Copies the lock user:0 to the following names, and gives each its entry in a shard.
+add_users() { # COUNT
+  dex-lock run user:0 -- true
+  sql "INSERT INTO dex_lock SELECT 'lock/user:' || n, n, value FROM generate_series(1, $1 - 1) AS n, dex_lock
+         WHERE key = 'lock/user:0';
+       DELETE FROM dex_lock WHERE key LIKE 'registry/_';
+       INSERT INTO dex_lock SELECT 'registry/' || left(digest, 1), 1, 'dex-lock-registry-1 1 1 0 ' || count(*) || ' ' ||
+           string_agg(substr(digest, 2, 16) || ':1001:30000', ' ' ORDER BY digest COLLATE \"C\")
+         FROM dex_lock, encode(sha256(substr(key, 6)::bytea), 'hex') AS digest WHERE key LIKE 'lock/%' GROUP BY left(digest, 1)"
+}
+
+# Gives the shard of the lock "new" entries of locks whose rows are gone.
+fill_shard() { # ENTRIES
+  sql "DELETE FROM dex_lock WHERE key = 'registry/1';
+       INSERT INTO dex_lock SELECT 'registry/1', 1, 'dex-lock-registry-1 1 1 0 $1 ' || string_agg(n || ':1001:30000', ' ')
+         FROM generate_series(10001, 10000 + $1) AS n"
+}
+
+root_has() { # PATTERN
+  [ "$(sql "SELECT value ~ '$1' FROM dex_lock WHERE key = 'root'")" = t ]
+}
+
+count_statements() { # COMMAND...
+  local before log=$SERVER/files/log
+  before=$(grep -cE 'LOG:  (statement:|execute )' "$log" || true)
+  PGOPTIONS='-c log_statement=all -c log_parameter_max_length=0' "$@" >output
+  echo $(($(grep -cE 'LOG:  (statement:|execute )' "$log") - before))
+}
+
+@test "the warning at half of the limit and the error at the limit name both remedies, and the upgrade lifts it" {
+  local remedies='dex-lock prune, or lift the limit with dex-lock database --upgrade'
+  dex-lock run --schedule '7 3 * * *' backup -- true
+  fill_shard 2499
+  [[ $(dex-lock doctor --clock-time 0) != *'lock names'* ]]
+  dex-lock check --all --warnings --patience 60
+  fill_shard 2500
+  [[ $(dex-lock doctor --clock-time 0) == *'warn '*'use 50% of the room'*"$remedies"* ]]
+  run -1 dex-lock check --all --warnings --patience 60
+  [[ $output == *'use 50% of the room'*"$remedies"* ]]
+  fill_shard 5000
+  run ! dex-lock run --try new -- true
+  [[ $output == *'too many lock names'*"$remedies"* ]]
+
+  run -64 dex-lock database --upgrade </dev/null
+  root_has '^dex-lock-root-1 '
+  dex-lock database --upgrade --yes
+  [ "$(next_token new)" = 1 ]
+  [ "$(next_token backup)" = 2 ]
+  dex-lock check --all --warnings --patience 60
+  [[ $(dex-lock doctor --clock-time 0) == *'the table is upgraded'* ]]
+  [ "$(dex-lock database --upgrade --yes)" = 'the table was upgraded already' ]
+  sql "DELETE FROM dex_lock WHERE key = 'entry/new'"
+  [[ $(dex-lock doctor --clock-time 0) == *'the row entry/new is missing'* ]]
+}
+
+@test "an upgrade is refused while a lock is held, and one that was killed can be repeated" {
+  add_users 3000
+  start_holder holder --timeout 4m job
+  run -1 dex-lock database --upgrade --yes
+  [[ $output == *'the lock job is held'* ]]
+  end_holder holder
+  sql "CREATE TABLE earlier AS SELECT * FROM dex_lock WHERE key LIKE 'lock/%'"
+
+  beside upgrade dex-lock database --upgrade --yes
+  eventually root_has '^dex-lock-root-3 '
+  kill -KILL -- "-${PID[upgrade]}"
+  [[ $(dex-lock doctor --clock-time 0) == *'an upgrade of the table has not finished'* ]]
+  dex-lock database --upgrade --yes
+  [ "$(sql 'SELECT count(*) FROM dex_lock JOIN earlier USING (key, version, value)')" = 3001 ]
+  [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE 'entry/%'")" = 3001 ]
+  [ "$(sql "SELECT count(*) FROM dex_lock WHERE value ~ '^dex-lock-registry-2 .* 0$'")" = 16 ]
+  [ "$(next_token user:2999)" = 2 ]
+}
+
+check_prune() {
+  local statements
+  sql 'GRANT SET ON PARAMETER log_statement, log_parameter_max_length TO app'
+  statements=$(count_statements dex-lock prune 'user:*' --idle 0 --yes)
+  grep -q 'removed 2500 locks' output
+  [ "$statements" -gt 0 ]
+  [ "$statements" -le 100 ]
+  [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE '%user:%'")" = 0 ]
+  [ "$(next_token --try user:7)" -gt 1001 ]
+}
+
+@test "prune takes each step for many locks at once" {
+  add_users 2500
+  check_prune
+}
+
+@test "it does the same in an upgraded table behind PgBouncer" {
+  local why
+  why=$(postgresql available pooler) || skip "$why"
+  add_users 2500
+  sql "UPDATE dex_lock SET value = replace(value, 'root-1', 'root-3') || ' 1 lossy 0 0 - upgraded' WHERE key = 'root'"
+  DEXLOCK_SERVERS=$(postgresql pooler "$BATS_TEST_TMPDIR/pooler" 0 "$SERVER") on_new_host dex-lock database --upgrade --yes
+  postgresql stop "$BATS_TEST_TMPDIR/pooler"
+  [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE 'entry/%'")" = 2500 ]
+  check_prune
+}
+
+# Starts the agent of version 0.7.0, which takes and releases the lock "job" and then stays connected.
+start_old_agent() {
+  programs_of_0_7
+  [ -n "${DEXLOCK_0_7_BIN-}" ] || skip "needs the git history or DEXLOCK_0_7_BIN"
+  PATH=$DEXLOCK_0_7_BIN:$PATH PYTHONPATH=$DEXLOCK_0_7_BIN/../../bindings/python beside old python3 -Bc '
+import os, time, dexlock
+def wait_for(name):
+    while not os.path.exists(name):
+        time.sleep(0.02)
+with dexlock.Lock("job"):
+    pass
+open("connected", "w").close()
+wait_for("go")
+with dexlock.Lock("job", timeout=10, wait=5) as lock:
+    open("holds", "w").close()
+    wait_for("end")
+    lock.check()'
+  eventually test -e connected
+}
+
+# bats test_tags=long
+@test "version 0.7.0 is refused after an upgrade, even if it is connected already" {
+  start_old_agent
+  dex-lock database --upgrade --yes
+  touch go
+  ends_with 1 old
+  [ ! -e holds ]
+  grep -q 'upgrade dex-lock on this host' old.err
+  sql 'CREATE TABLE earlier AS TABLE dex_lock'
+  for words in 'run --try job -- touch holds' 'run --try other -- touch holds' 'prune --idle 0 --yes' 'restored --yes'; do
+    # shellcheck disable=SC2086  # It has several words.
+    run ! on_new_host "$DEXLOCK_0_7_BIN/dex-lock" $words
+    [[ $output == *'upgrade dex-lock on this host'* ]]
+  done
+  [ ! -e holds ]
+  [ -z "$(sql 'TABLE dex_lock EXCEPT TABLE earlier')" ]
+}
+
+# The old client must still trust its cached root, which it does for ten seconds.
+# bats test_tags=long,timed
+@test "a holder of version 0.7.0 that gets its lock during the upgrade keeps it, and the upgrade is withdrawn" {
+  local version
+  start_old_agent
+  beside upgrade dex-lock database --upgrade --yes
+  eventually root_has '^dex-lock-root-3 '
+  touch go
+  ends_with 1 upgrade
+  grep -q 'the lock job is held' upgrade.err
+  root_has '^dex-lock-root-1 '
+  for _ in 1 2 3 4 5 6; do # These renewals outlast its cached root.
+    version=$(sql "SELECT version FROM dex_lock WHERE key = 'lock/job'")
+    eventually has_renewed "$version"
+  done
+  touch end
+  ends_with 0 old
+}
+
+has_renewed() { # VERSION
+  [ "$(sql "SELECT version FROM dex_lock WHERE key = 'lock/job'")" != "$1" ]
+}
