@@ -134,6 +134,8 @@ enum class Plant : std::uint32_t {
   cas_floor_ignored,
   cas_timeline_ignored,
   cas_settled_early,
+  cas_closed_entry_ignored,
+  cas_closed_floor_ignored,
   // These are bugs of the S3 adapter.
   s3_no_nonce,
   s3_real_delete,

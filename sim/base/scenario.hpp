@@ -164,6 +164,7 @@ struct Scenario {
   // A compare-and-swap store has one member. It also uses `restore_every` and `remove_every`.
   CasFlavor cas = CasFlavor::none;
   bool notifies = true;
+  bool upgrades = false;  // An operator upgrades the table of PostgreSQL during the run.
   BucketQuirks bucket{};
   Nanoseconds failover_every{};
   std::uint32_t loss_after_write = 0;  // A deletion or a failover follows these writes immediately.

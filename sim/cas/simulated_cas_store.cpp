@@ -25,6 +25,11 @@ CasRead with_planted_error(Plant plant, CasRead seen) {
     for (auto& [entry, bounds] : shard->entries) {
       bounds.longest *= plant == Plant::cas_deletion_not_awaited ? 0 : 1;
     }
+    if (shard->is_closed && plant == Plant::cas_closed_floor_ignored) {
+      shard->floor = 0;
+    } else if (shard->is_closed && plant == Plant::cas_closed_entry_ignored) {
+      shard->entries.clear();
+    }
     seen.text = shard_text(*shard);
   } else if (auto root = parse_root(seen.text); root && plant == Plant::cas_settled_early) {
     root->settled = true;
@@ -140,7 +145,8 @@ class SimulatedCasStore : public CasStore {
       std::vector<CasRead> values;
       values.reserve(keys.size());
       for (const std::string& key : keys) {
-        values.push_back(with_planted_error(plant, server.read(key)));
+        values.push_back(plant == Plant::none ? server.read(key)
+                                              : with_planted_error(plant, server.read(key)));
       }
       return values;
     });

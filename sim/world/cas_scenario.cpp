@@ -69,6 +69,14 @@ void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
     case Plant::cas_floor_ignored:
       prepare_pruning(scenario, seed);
       break;
+    case Plant::cas_closed_floor_ignored:
+      prepare_pruning(scenario, seed);
+      scenario.upgrades = true;
+      break;
+    case Plant::cas_closed_entry_ignored:
+      scenario.remove_every = 4 * lease;
+      scenario.upgrades = true;
+      break;
     case Plant::cas_deletion_not_awaited:
     case Plant::cas_granted_before_registering:
       scenario.remove_every = lease;
@@ -123,6 +131,8 @@ void draw_cas(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
     scenario.slow_max = std::max<Nanoseconds>(2 * scenario.lease, std::chrono::seconds(6));
   }
   draw_cas_losses(scenario, random);
+  scenario.upgrades =
+      scenario.cas == CasFlavor::postgresql && !scenario.brief && happens(random, 500'000);
   if (scenario.cas == CasFlavor::s3) {
     draw_bucket_quirks(scenario, random);
   }
@@ -138,8 +148,8 @@ std::string cas_text(const Scenario& scenario) {
          (quirks.limits_rate ? " limits_rate" : "") +
          (quirks.ignores_if_match || quirks.ignores_if_none_match ? " ignores_conditions" : "") +
          (scenario.notifies ? " notifies=1" : " notifies=0") +
-         span("remove", scenario.remove_every) + span("failover", scenario.failover_every) +
-         span("restore", scenario.restore_every) +
+         (scenario.upgrades ? " upgrades" : "") + span("remove", scenario.remove_every) +
+         span("failover", scenario.failover_every) + span("restore", scenario.restore_every) +
          " loss_after_write=" + std::to_string(scenario.loss_after_write);
 }
 

@@ -64,6 +64,7 @@ void CasWorld::plan_server_faults() {
   repeat(scenario.failover_every, [this] { server_.fail_over(); });
   repeat(scenario.restore_every, [this] { restore(); });
   plan_root_changes();
+  plan_upgrade();
   if (has_lowered_wait_) {
     server_.delay_standbys();
     repeat(2 * scenario.failover_every, [this] { server_.delay_standbys(); });
@@ -98,6 +99,20 @@ void CasWorld::plan_root_changes() {
       });
     });
   }
+}
+
+// The command rarely finds all locks free, but its later steps must be safe while they are held.
+// Most runs therefore continue as if an earlier command had been killed after its decision.
+void CasWorld::plan_upgrade() {
+  if (!sim_.scenario.upgrades || happens(sim_.random, 200'000)) {
+    return;
+  }
+  sim_.after(between(sim_.random, {}, sim_.scenario.faulty / 2), [this] {
+    server_.change_root([](CasRoot root) {
+      root.upgrade = kUpgradeDecided;
+      return root;
+    });
+  });
 }
 
 void CasWorld::delete_lock() {

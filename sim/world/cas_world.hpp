@@ -26,6 +26,7 @@ class CasWorld : public World {
   std::size_t places() const override { return 1; }
 
   void plan_root_changes();
+  void plan_upgrade();
   void delete_lock();
   void restore();
 

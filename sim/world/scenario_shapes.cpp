@@ -494,6 +494,8 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::cas_floor_ignored:
     case Plant::cas_timeline_ignored:
     case Plant::cas_settled_early:
+    case Plant::cas_closed_entry_ignored:
+    case Plant::cas_closed_floor_ignored:
     case Plant::s3_no_nonce:
     case Plant::s3_real_delete:
     case Plant::s3_no_probe:

@@ -11,6 +11,7 @@
 #include "sim/users/package_host.hpp"
 #include "sim/users/pipeline_runner.hpp"
 #include "sim/users/pruner.hpp"
+#include "sim/users/upgrader.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -83,6 +84,9 @@ void World::add_users() {
   add_shell_scripts();
   if (scenario.freezes) {
     users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
+  }
+  if (scenario.upgrades) {
+    users_.push_back(std::make_unique<Upgrader>(sim_.add_host(list_for_host())));
   }
   for (int left = scenario.prunes ? 2 : 0; left > 0; --left) {
     users_.push_back(std::make_unique<Pruner>(sim_.add_host(list_for_host())));

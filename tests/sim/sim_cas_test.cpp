@@ -32,7 +32,7 @@ TEST(SimulatedCasStore, FindsNothingAndReachesEveryFault) {
        {Seen::told_chosen, Seen::grants, Seen::beats_taken, Seen::evictions, Seen::losses,
         Seen::fast_chosen, Seen::inherited, Seen::pushes, Seen::freezes, Seen::records_pruned,
         Seen::hangs, Seen::machine_crashes, Seen::cas_races_lost, Seen::cas_late_calls,
-        Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores}) {
+        Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores, Seen::cas_upgrades}) {
     EXPECT_GT(counts.of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }
@@ -147,7 +147,9 @@ INSTANTIATE_TEST_SUITE_P(Each, PlantedInCasStore,
                                          std::pair{"cas-granted-before-registering", "holds"},
                                          std::pair{"cas-floor-ignored", "tokens"},
                                          std::pair{"cas-timeline-ignored", "holds"},
-                                         std::pair{"cas-settled-early", "holds"}));
+                                         std::pair{"cas-settled-early", "holds"},
+                                         std::pair{"cas-closed-entry-ignored", "tokens"},
+                                         std::pair{"cas-closed-floor-ignored", "tokens"}));
 
 }  // namespace
 }  // namespace dexlock::sim
