@@ -41,6 +41,24 @@ load ../lib/looking.bash
   [ "$(dex-lock list --json | json 'len(d["locks"])')" -eq 2 ]
 }
 
+# bats test_tags=ssh,etcd,kubernetes
+@test "list reads locks in pages, and describes each as show does" {
+  local name fields='[lock[key] for key in ("name", "held", "last_token", "closed", "waiters", "last_run")]'
+  next_token jobs/free
+  next_token Frozen
+  dex-lock freeze Frozen --note 'disk swap'
+  start_holder holder --timeout 10m jobs/held
+  if ! lacks queue; then
+    on_host waiter beside waiter dex-lock run jobs/held -- true
+    eventually has_waiters jobs/held 1
+  fi
+  for name in Frozen jobs/free jobs/held; do
+    dex-lock show --patience 120 --json "$name" | json "[$fields for lock in [d['lock']]][0]"
+  done >shown
+  dex-lock list --patience 120 --json | json "'\n'.join(json.dumps($fields) for lock in d['locks'])" | diff shown -
+  [ "$(dex-lock list --json 'jobs/[h]*' | json '[lock["name"] for lock in d["locks"]]')" = '["jobs/held"]' ]
+}
+
 @test "history keeps the newest holds of a busy lock" {
   needs history
   for _ in {1..25}; do last=$(dex-lock run job -- printenv DEXLOCK_TOKEN); done

@@ -288,6 +288,9 @@ class ServersExamination {
         });
     for (const std::size_t server : voters) {
       tell_locks_of(server, scans[server], behind[server]);
+      if (const auto warning = scans[server].limit_warning()) {
+        tell_about(server, *warning);
+      }
       if (const auto finding = rounds.examine(queries_, server)) {
         tell_about(server, *finding);
       }

@@ -88,6 +88,9 @@ class ClusterInspector final : public JobInspector {
       // One that has greeted meanwhile was not asked.
       ServerStatus& one = sight.servers.servers[server];
       one.votes = one.votes && scan.listed && scan.only_denied;
+      if (const auto warning = scan.limit_warning()) {
+        sight.servers.problems.push_back(one.name + ": " + warning->text + "; " + warning->remedy);
+      }
       for (const Fault& fault : scan.faults) {
         sight.troubles.push_back(fault.text);
       }

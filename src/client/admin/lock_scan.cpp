@@ -1,32 +1,42 @@
 #include "client/admin/lock_scan.hpp"
 
-#include <fnmatch.h>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
+#include <deque>
 #include <utility>
 #include <variant>
+
+#include "client/engine/name_pattern.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::size_t kScanBatch = 2048;
+// A server's next page is requested before its last one is used up. Servers with nearly the same
+// names are therefore asked together.
+constexpr std::size_t kScanRefill = 256;
 constexpr std::size_t kScanFaultsMax = 100;
 
 class LockScan {
  public:
-  explicit LockScan(BlockingQueries& queries)
-      : queries_(queries),
-        results_(queries.size()),
-        names_(queries.size()),
-        next_(queries.size()) {}
+  LockScan(BlockingQueries& queries, const std::string& pattern)
+      : queries_(queries), pattern_(pattern), results_(queries.size()), sources_(queries.size()) {
+    for (const std::size_t server : queries_.voters()) {
+      sources_[server].after = "";
+    }
+  }
 
-  std::vector<ServerScan> run(const std::string& pattern, const LockVisitor& visit) {
-    list(pattern);
+  std::vector<ServerScan> run(const LockVisitor& visit) {
     batch_.reserve(kScanBatch);
     do {
       batch_.clear();
-      while (batch_.size() < kScanBatch && read_next()) {
+      while (batch_.size() < kScanBatch && take_next()) {
+      }
+      for (std::size_t server = 0; server < sources_.size(); ++server) {
+        if (sources_[server].after && sources_[server].pending.size() < kScanRefill) {
+          ask_for_page(server);
+        }
       }
       queries_.settle();
       for (const auto& [name, shown] : batch_) {
@@ -34,75 +44,119 @@ class LockScan {
           visit(name, shown);
         }
       }
-    } while (batch_.size() == kScanBatch && !queries_.stopped());
+    } while (!std::ranges::all_of(sources_, &Source::is_done) && !queries_.stopped());
     return std::move(results_);
   }
 
  private:
-  void list(const std::string& pattern) {
-    const auto matches = [&pattern](const std::string& name) {
-      return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
-    };
-    for (const std::size_t server : queries_.voters()) {
-      queries_.ask(server, ListKeys{queries_.place(server)}, [&, server](const Told& told) {
-        if (const auto* keys = std::get_if<Keys>(&told)) {
-          std::ranges::copy_if(keys->names, std::back_inserter(names_[server]), matches);
-          results_[server].listed = true;
-        } else if (const auto* fault = std::get_if<Fault>(&told)) {
-          note(server, *fault);
-        }
-      });
+  struct Pending {
+    ListedLock lock;
+    Instant received = {};
+  };
+  struct Source {
+    [[nodiscard]] bool is_done() const { return pending.empty() && !after; }
+
+    std::deque<Pending> pending;       // These are sorted by name.
+    std::optional<std::string> after;  // This is set while another page can be requested.
+    bool was_lost = false;
+  };
+
+  // If the server is given up before it answers, its listing stays incomplete.
+  void ask_for_page(std::size_t server) {
+    std::string after = *std::exchange(sources_[server].after, std::nullopt);
+    if (!queries_.voter(server)) {
+      return;
     }
-    queries_.settle();
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      std::vector<std::string>& names = names_[server];
-      if (!std::ranges::is_sorted(names)) {
-        std::ranges::sort(names);
+    const ListLocks question{queries_.place(server), pattern_, std::move(after)};
+    queries_.ask(server, question, [this, server](const Told& told) {
+      if (const auto* page = std::get_if<LockPage>(&told)) {
+        add_page(server, *page);
+      } else if (const auto* keys = std::get_if<Keys>(&told)) {
+        add_names(server, keys->names);
+      } else if (const auto* fault = std::get_if<Fault>(&told)) {
+        note(server, *fault);
       }
-      names.erase(std::ranges::unique(names).begin(), names.end());
-      results_[server].names = names.size();
+    });
+  }
+
+  void add_page(std::size_t server, const LockPage& page) {
+    Source& source = sources_[server];
+    ServerScan& result = results_[server];
+    const Instant now = queries_.runtime().now();
+    for (const ListedLock& lock : page.locks) {
+      source.pending.push_back({lock, now});
+    }
+    result.names += page.locks.size();
+    result.names_at_once = page.names_at_once;
+    result.listed = page.next.empty() && !source.was_lost;
+    if (!page.next.empty()) {
+      source.after = page.next;
     }
   }
 
-  [[nodiscard]] const std::string* next_of(std::size_t server) const {
-    return next_[server] < names_[server].size() ? &names_[server][next_[server]] : nullptr;
+  void add_names(std::size_t server, const std::vector<std::string>& names) {
+    std::deque<Pending>& pending = sources_[server].pending;
+    for (const std::string& name : names) {
+      if (matches_name_pattern(pattern_, name)) {
+        pending.push_back({{name}});
+      }
+    }
+    const auto name_of = [](const Pending& one) -> const std::string& { return one.lock.name; };
+    if (!std::ranges::is_sorted(pending, {}, name_of)) {
+      std::ranges::sort(pending, {}, name_of);
+    }
+    pending.erase(std::ranges::unique(pending, {}, name_of).begin(), pending.end());
+    results_[server].names = pending.size();
+    results_[server].names_at_once = names.size();
+    results_[server].listed = true;
   }
 
-  // Requests the lock with the lowest remaining name. Returns false if there is none.
-  bool read_next() {
+  // Adds the lock with the lowest remaining name to the batch. Returns false if there is none, or
+  // if a server's next page could have a lower name.
+  bool take_next() {
     const std::string* lowest = nullptr;
-    for (std::size_t server = 0; server < names_.size(); ++server) {
-      if (const std::string* name = next_of(server);
-          name != nullptr && (lowest == nullptr || *name < *lowest)) {
-        lowest = name;
+    for (const Source& source : sources_) {
+      if (!source.pending.empty()) {
+        const std::string& name = source.pending.front().lock.name;
+        lowest = lowest == nullptr || name < *lowest ? &name : lowest;
+      } else if (source.after) {
+        return false;
       }
     }
     if (lowest == nullptr) {
       return false;
     }
-    batch_.emplace_back(*lowest, std::vector<ShownState>());
-    for (std::size_t server = 0; server < names_.size(); ++server) {
-      if (const std::string* name = next_of(server); name != nullptr && *name == *lowest) {
-        ++next_[server];
-        read(server, batch_.size() - 1);
+    const std::string& name = batch_.emplace_back(*lowest, std::vector<ShownState>()).first;
+    for (std::size_t server = 0; server < sources_.size(); ++server) {
+      std::deque<Pending>& pending = sources_[server].pending;
+      if (!pending.empty() && pending.front().lock.name == name) {
+        take(server, batch_.size() - 1, pending.front());
+        pending.pop_front();
       }
     }
     return true;
   }
 
-  void read(std::size_t server, std::size_t slot) {
-    if (!queries_.voter(server)) {
+  void take(std::size_t server, std::size_t slot, const Pending& listed) {
+    if (listed.lock.state) {
+      show(server, slot, *listed.lock.state, listed.received);
+    } else if (!queries_.voter(server)) {
+      sources_[server].was_lost = true;
       results_[server].listed = false;
-      return;
+    } else {
+      queries_.read(server, listed.lock.name, [this, server, slot](const Reply& reply) {
+        if (const auto* answer = std::get_if<Answer>(&reply)) {
+          show(server, slot, answer->state, queries_.runtime().now());
+        } else {
+          note(server, std::get<Fault>(reply));
+        }
+      });
     }
-    queries_.read(server, batch_[slot].first, [this, server, slot](const Reply& reply) {
-      if (const auto* answer = std::get_if<Answer>(&reply)) {
-        const bool local = queries_.config().servers[server].capabilities.is_local;
-        batch_[slot].second.push_back({answer->state, local, server, queries_.runtime().now()});
-      } else {
-        note(server, std::get<Fault>(reply));
-      }
-    });
+  }
+
+  void show(std::size_t server, std::size_t slot, const State& state, const Instant& at) {
+    const bool local = queries_.config().servers[server].capabilities.is_local;
+    batch_[slot].second.push_back({state, local, server, at});
   }
 
   void note(std::size_t server, const Fault& fault) {
@@ -114,17 +168,28 @@ class LockScan {
   }
 
   BlockingQueries& queries_;
+  const std::string& pattern_;
   std::vector<ServerScan> results_;
-  std::vector<std::vector<std::string>> names_;  // by server, sorted
-  std::vector<std::size_t> next_;                // by server, the index of its next name
+  std::vector<Source> sources_;
   std::vector<std::pair<std::string, std::vector<ShownState>>> batch_;
 };
 
 }  // namespace
 
+std::optional<Diagnosis> ServerScan::limit_warning() const {
+  if (names_at_once < kNamesToldMax / 2) {
+    return std::nullopt;
+  }
+  return Diagnosis{.grade = Grade::warn,
+                   .check = "locks",
+                   .text = fmt::format("has {} lock names, and reports and prune fail above {}",
+                                       names_at_once, kNamesToldMax),
+                   .remedy = "remove unused locks with dex-lock prune"};
+}
+
 std::vector<ServerScan> scan_locks(BlockingQueries& queries, const std::string& pattern,
                                    const LockVisitor& visit) {
-  return LockScan(queries).run(pattern, visit);
+  return LockScan(queries, pattern).run(visit);
 }
 
 }  // namespace dexlock

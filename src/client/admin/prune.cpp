@@ -3,7 +3,6 @@
 #include "dexlock/prune.hpp"
 
 #include <fmt/format.h>
-#include <fnmatch.h>
 
 #include <algorithm>
 #include <chrono>
@@ -21,6 +20,7 @@
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/record_alignment.hpp"
 #include "client/admin/sealed_cleanup.hpp"
+#include "client/engine/name_pattern.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
@@ -195,7 +195,7 @@ class PruneRun final : public Pruning {
   bool match_patterns(const std::string& name) {
     bool matches = false;
     for (const std::string& pattern : patterns_) {
-      if (::fnmatch(pattern.c_str(), name.c_str(), 0) == 0) {
+      if (matches_name_pattern(pattern, name)) {
         unmatched_patterns_.erase(pattern);
         matches = true;
       }

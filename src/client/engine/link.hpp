@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "client/backends/capabilities.hpp"
 #include "client/backends/connection_pool.hpp"
@@ -46,9 +47,16 @@ struct TryCommit {
   // The name has only letters and digits.
   std::string rehearsal = {};
 };
+// Asks for the next page of the locks whose names match a shell pattern. The answer is a LockPage.
+// A link without pages answers as it would answer ListKeys, with all names.
+struct ListLocks {
+  Where where;
+  std::string pattern = "*";
+  std::string after = {};  // This is empty at first, and then the `next` of the previous page.
+};
 // Each link visits this variant with one overload for each question, and names the questions that
 // it refuses with OneOf. A new question therefore fails to compile until every link handles it.
-using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
+using Question = std::variant<Ping, ListKeys, ListLocks, ListHolds, AskFacts, AskQuiet, TryCommit,
                               CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, PruneRequest>;
 
 template <class Asked, class... Listed>
@@ -56,6 +64,18 @@ concept OneOf = (std::same_as<Asked, Listed> || ...);
 
 struct CommitTook {
   std::chrono::nanoseconds time{};
+};
+// A listed state is what a read with `long_queue` could have returned at some time since the first
+// page was requested. It is not a vote, and the link does not cache it.
+struct ListedLock {
+  std::string name;
+  std::shared_ptr<const State> state = {};  // If this is null, the lock has to be read by itself.
+};
+struct LockPage {
+  std::vector<ListedLock> locks = {};  // The names increase, also from one page to the next.
+  std::string next = {};               // This is empty on the last page.
+  // If the link had to list all names at once, this is their number, which kNamesToldMax limits.
+  std::size_t names_at_once = 0;
 };
 // This limit bounds the client's memory. A longer list of names is a fault, and is never cut short.
 inline constexpr std::size_t kNamesToldMax = 4'000'000;
@@ -67,7 +87,7 @@ inline constexpr std::size_t kNamesToldMax = 4'000'000;
   return {FaultKind::not_member, server + ": belongs to another group"};
 }
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
-using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
+using Told = std::variant<Fault, Pong, Keys, LockPage, PastHolds, ServerFacts, Quiet, CommitTook,
                           SealedRecords, BeatsNoted, PruneReply>;
 
 class Link {

@@ -35,7 +35,7 @@ bool is_repeatable(const Question& question) {
         if constexpr (std::same_as<Asked, TryCommit>) {
           return asked.rehearsal.empty();
         } else {
-          return OneOf<Asked, Ping, ListKeys, ListHolds, AskFacts, AskQuiet>;
+          return OneOf<Asked, Ping, ListKeys, ListLocks, ListHolds, AskFacts, AskQuiet>;
         }
       },
       question);

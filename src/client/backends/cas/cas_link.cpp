@@ -4,6 +4,7 @@
 
 #include "client/backends/cas/cas_admin.hpp"
 #include "client/backends/cas/cas_locks.hpp"
+#include "client/backends/cas/cas_page.hpp"
 #include "client/backends/cas/cas_write_check.hpp"
 #include "client/backends/cas/failover_wait.hpp"
 #include "client/backends/cas/timed_store.hpp"
@@ -290,6 +291,9 @@ class CasLink final : public Link {
   }
   void answer(const TryCommit& /*asked*/, const ToldHandler& reply) {
     check_cas_writing(*place_, replying(reply, [](const auto& took) { return *took; }));
+  }
+  void answer(const ListLocks& asked, const ToldHandler& reply) {
+    read_cas_page(*place_, asked, reply);
   }
   void answer(const ListKeys& /*asked*/, const ToldHandler& reply) {
     list_lock_names(*store_,

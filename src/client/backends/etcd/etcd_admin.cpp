@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
+#include <span>
 #include <utility>
 
 #include "base/try.hpp"
@@ -20,6 +22,8 @@ namespace {
 // This many records of the largest size stay below etcd's limits of 128 operations and 1.5 MiB.
 constexpr std::int64_t kEtcdRecordsPerRewrite = 64;
 constexpr int kEtcdRewriteFailuresMax = 20;
+// Reading a lock takes four of those operations.
+constexpr std::size_t kEtcdLocksPerRemoval = 32;
 
 // A lock without a history entry has never been held, or not within `etcd_idle`.
 std::chrono::seconds idle_time_of(const std::vector<EtcdKeyValue>& history,
@@ -33,21 +37,102 @@ std::chrono::seconds idle_time_of(const std::vector<EtcdKeyValue>& history,
   return idle;
 }
 
-// Returns nothing if the lock has been used since the plan was made.
-std::optional<EtcdTxn> removal_of(const EtcdKeys& keys, const EtcdSight& seen,
-                                  const Ballot& planned) {
+// Adds the removal of a lock to `txn`, unless the lock has been used since the plan was made.
+bool add_removal(const EtcdKeys& keys, const EtcdSight& seen, const Ballot& planned, EtcdTxn& txn) {
   if (seen.record_revision == 0 || seen.durable.accepted != planned || !is_idle(seen.durable) ||
       !seen.ticket_revisions.empty() || !seen.beat_keys.empty()) {
-    return std::nullopt;
+    return false;
   }
   const EtcdRange tickets = keys.tickets();
   const EtcdRange history = keys.pasts();
-  EtcdTxn txn;
-  txn.compares = {{.key = keys.record(), .revision = seen.record_revision},
-                  {.key = tickets.key, .end = tickets.end, .revision = seen.tickets_revision}};
-  txn.deletes = {{.key = keys.record()}, {.key = history.key, .end = history.end}};
-  return txn;
+  txn.compares.push_back({.key = keys.record(), .revision = seen.record_revision});
+  txn.compares.push_back(
+      {.key = tickets.key, .end = tickets.end, .revision = seen.tickets_revision});
+  txn.deletes.push_back({.key = keys.record()});
+  txn.deletes.push_back({.key = history.key, .end = history.end});
+  return true;
 }
+
+// Removes locks with one transaction that reads them, and one that deletes them. If a client uses
+// one of the locks in between, the removal starts over for each half, down to single locks.
+class EtcdRemoval : public std::enable_shared_from_this<EtcdRemoval> {
+ public:
+  using Removed = std::expected<std::size_t, EtcdTrouble>;
+  using Locks = std::span<const RemoveRecords::Lock>;
+
+  EtcdRemoval(const EtcdAdminParts& link, Epoch epoch, RemoveRecords step,
+              std::function<void(Removed)> done)
+      : runtime_(link.runtime),
+        calls_(link.calls),
+        prefix_(link.said.prefix),
+        epoch_(epoch),
+        step_(std::move(step)),
+        done_(std::move(done)) {}
+
+  // Requires at least one lock.
+  void start() { remove_in_parts(step_.locks, kEtcdLocksPerRemoval); }
+
+ private:
+  void remove_in_parts(Locks locks, std::size_t size) {
+    for (std::size_t first = 0; first < locks.size(); first += size) {
+      const Locks part = locks.subspan(first, std::min(size, locks.size() - first));
+      EtcdTxn reading;
+      for (const RemoveRecords::Lock& lock : part) {
+        std::ranges::move(sight_ranges({prefix_, lock.name}), std::back_inserter(reading.ranges));
+      }
+      transact(std::move(reading), [this, part](const EtcdOutcome& seen) { remove(part, seen); });
+    }
+  }
+
+  void remove(Locks locks, const EtcdOutcome& seen) {
+    const auto ranges_per_lock = std::ssize(seen.ranges) / std::ssize(locks);
+    auto ranges = seen.ranges.begin();
+    EtcdTxn txn;
+    std::size_t count = 0;
+    for (const RemoveRecords::Lock& lock : locks) {
+      const EtcdKeys keys{prefix_, lock.name};
+      const auto sight = sight_of(
+          keys, epoch_, {.revision = seen.revision, .ranges = {ranges, ranges + ranges_per_lock}});
+      ranges += ranges_per_lock;
+      count += sight && add_removal(keys, *sight, lock.accepted, txn) ? 1U : 0U;
+    }
+    if (count == 0) {
+      return;
+    }
+    transact(std::move(txn), [this, locks, count](const EtcdOutcome& outcome) {
+      if (outcome.succeeded && removed_) {
+        *removed_ += count;
+      } else if (!outcome.succeeded && count > 1) {
+        remove_in_parts(locks, (locks.size() + 1) / 2);
+      }
+    });
+  }
+
+  void transact(EtcdTxn txn, std::function<void(const EtcdOutcome&)> then) {
+    ++unanswered_;
+    calls_.transact(std::move(txn), runtime_.steady_now() + kEtcdAskLimit,
+                    [this, self = shared_from_this(),
+                     then = std::move(then)](const EtcdCalls::Outcome& outcome) {
+                      if (outcome) {
+                        then(*outcome);
+                      } else if (removed_) {
+                        removed_ = std::unexpected(outcome.error());
+                      }
+                      if (--unanswered_ == 0) {
+                        done_(removed_);
+                      }
+                    });
+  }
+
+  Runtime& runtime_;
+  EtcdCalls& calls_;
+  const std::string prefix_;
+  const Epoch epoch_;
+  const RemoveRecords step_;
+  const std::function<void(Removed)> done_;
+  Removed removed_ = 0;
+  std::size_t unanswered_ = 0;
+};
 
 class EtcdAdmin final : public ExternalAdmin {
  public:
@@ -128,29 +213,16 @@ class EtcdAdmin final : public ExternalAdmin {
     return times;
   }
 
-  // Removing an idle record has the same effect as its expiry, so etcd needs no token floor. The
-  // locks are removed concurrently.
+  // Removing an idle record has the same effect as its expiry, so etcd needs no token floor.
   AdminResult<std::size_t> remove_locks(const Where& where, const RemoveRecords& step) override {
-    using Outcomes = std::vector<Outcome>;
-    const auto start = [&](auto done) {
-      const auto collect = [done, all = std::make_shared<Outcomes>(),
-                            size = step.locks.size()](const Outcome& outcome) {
-        all->push_back(outcome);
-        if (all->size() == size) {
-          done(*all);
-        }
-      };
-      for (const RemoveRecords::Lock& planned : step.locks) {
-        start_removal(planned, where.epoch, collect);
-      }
-    };
-    TRY_ASSIGN(const auto outcomes, call<Outcomes>(start));
-    std::size_t removed = 0;
-    for (const Outcome& outcome : outcomes) {
-      TRY_ASSIGN(const auto done, named(outcome));
-      removed += done.succeeded ? 1U : 0U;
+    if (step.locks.empty()) {
+      return 0;
     }
-    return removed;
+    const auto start = [&](auto done) {
+      std::make_shared<EtcdRemoval>(link_, where.epoch, step, done)->start();
+    };
+    TRY_ASSIGN(const auto removed, call<EtcdRemoval::Removed>(start));
+    return named(removed);
   }
 
  private:
@@ -244,26 +316,6 @@ class EtcdAdmin final : public ExternalAdmin {
       TRY(named(granted));
     }
     return {};
-  }
-
-  // The outcome has `succeeded` set only if the lock was removed.
-  void start_removal(const RemoveRecords::Lock& planned, Epoch epoch,
-                     const EtcdCalls::OutcomeHandler& handler) const {
-    const EtcdKeys keys{link_.said.prefix, planned.name};
-    const SteadyTime until = deadline();
-    EtcdTxn reading;
-    reading.ranges = sight_ranges(keys);
-    link_.calls.transact(std::move(reading), until, [=, &calls = link_.calls](Outcome outcome) {
-      const auto seen = outcome ? sight_of(keys, epoch, *outcome) : std::nullopt;
-      if (auto removal = seen ? removal_of(keys, *seen, planned.accepted) : std::nullopt) {
-        calls.transact(std::move(*removal), until, handler);
-        return;
-      }
-      if (outcome) {
-        outcome->succeeded = false;
-      }
-      handler(outcome);
-    });
   }
 
   const EtcdAdminParts link_;

@@ -8,6 +8,7 @@
 #include "client/backends/etcd/etcd_admin.hpp"
 #include "client/backends/etcd/etcd_calls.hpp"
 #include "client/backends/etcd/etcd_endpoint.hpp"
+#include "client/backends/etcd/etcd_page.hpp"
 #include "client/backends/etcd/etcd_requests.hpp"
 #include "client/backends/etcd/etcd_survey.hpp"
 #include "client/backends/etcd/etcd_trouble.hpp"
@@ -122,10 +123,7 @@ class EtcdLink final : public Link {
     if (runtime_.steady_now() - noted_ >= kKnownNoted) {
       note_known();
     }
-    const bool member = group_.active && group_.group && group_.group->id == where.group &&
-                        group_.incarnation == where.incarnation &&
-                        group_.group->epoch == where.epoch;
-    if (member) {
+    if (is_member(where)) {
       requests_->ask(where, name, request, std::move(handler));
     } else {
       post([this, handler = std::move(handler)] { handler(other_group_fault(options_.shown)); });
@@ -234,6 +232,11 @@ class EtcdLink final : public Link {
     return login;
   }
 
+  [[nodiscard]] bool is_member(const Where& where) const {
+    return group_.active && group_.group && group_.group->id == where.group &&
+           group_.incarnation == where.incarnation && group_.group->epoch == where.epoch;
+  }
+
   [[nodiscard]] bool is_done(const GroupStep& step) const {
     return group_.group && (step.kind == GroupStep::Kind::propose ||
                             (group_.active && *group_.group == step.group));
@@ -259,6 +262,19 @@ class EtcdLink final : public Link {
   void answer(const Ping& /*asked*/, const ToldHandler& handler) {
     ask_ranges({EtcdRange{.key = group_key(), .keys_only = true}}, handler,
                [handler](const EtcdOutcome&) { handler(Pong{}); });
+  }
+
+  void answer(const ListLocks& asked, const ToldHandler& handler) {
+    if (is_member(asked.where)) {
+      read_etcd_page({runtime_,
+                      *calls_,
+                      said_of(),
+                      {.key = group_key(), .revision = group_revision_},
+                      cluster_},
+                     asked, handler);
+    } else {
+      answer(ListKeys{asked.where}, handler);
+    }
   }
 
   void answer(const ListKeys& /*asked*/, const ToldHandler& handler) {

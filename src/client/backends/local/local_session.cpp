@@ -32,7 +32,7 @@ Told answer_from_store(EmbeddedAcceptor& acceptor, const Ping&) {
   const auto identity = acceptor.identity();
   return identity ? Told(Pong{}) : local_fault(identity.error());
 }
-Told answer_from_store(EmbeddedAcceptor& acceptor, const ListKeys& asked) {
+Told answer_from_store(EmbeddedAcceptor& acceptor, const OneOf<ListKeys, ListLocks> auto& asked) {
   auto names = acceptor.names(asked.where);
   return names ? Told(Keys{std::move(*names), false}) : local_fault(names.error());
 }

@@ -352,6 +352,8 @@ class NativeSession final : public Conversation {
         []<class Asked>(const Asked& asked) -> std::optional<ClientLine> {
           if constexpr (OneOf<Asked, TryCommit>) {
             return std::nullopt;
+          } else if constexpr (OneOf<Asked, ListLocks>) {
+            return ListKeys{asked.where};  // The reads that follow are pipelined.
           } else {
             return ClientLine(asked);
           }

@@ -12,6 +12,7 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "base/quoted_text.hpp"
+#include "client/backends/ssh/files_page.hpp"
 #include "client/backends/ssh/files_pruning.hpp"
 #include "client/backends/ssh/rules/content_checksum.hpp"
 #include "client/backends/ssh/rules/refused_tools.hpp"
@@ -109,7 +110,9 @@ class FilesSession final : public Conversation {
     const std::string_view result = line.substr(blank + 1);
     const Handler handler = expected_.front().handler;
     const bool more = result.starts_with("k ") || result.starts_with("v ");
-    if (!more) {  // behind a lock comes another one, or the end
+    if (more) {  // Another lock follows, or the end.
+      ++progress_;
+    } else {
       expected_.pop_front();
     }
     greeting_holds_ &= !result.starts_with("! sealed") && !result.starts_with("! gone");
@@ -191,6 +194,34 @@ class FilesSession final : public Conversation {
     list_keys("K " + where_text(asked.where), asked.where, std::move(handler));
   }
 
+  // The store lists its keys in another order than that of the names, so the first page gets all
+  // names, and the later pages reuse them.
+  void answer(const ListLocks& asked, Link::ToldHandler handler) {
+    if (!asked.after.empty() && !listed_.empty()) {
+      read_page(asked, std::move(handler));
+      return;
+    }
+    answer(ListKeys{asked.where}, [this, asked, handler = std::move(handler)](Told told) {
+      if (auto* keys = std::get_if<Keys>(&told)) {
+        listed_ = std::move(keys->names);
+        listed_.erase(std::ranges::unique(listed_).begin(), listed_.end());
+        read_page(asked, handler);
+      } else {
+        handler(std::move(told));
+      }
+    });
+  }
+
+  void read_page(const ListLocks& asked, Link::ToldHandler handler) {
+    read_files_page(channel(), asked, boot_in(asked.where.epoch), listed_,
+                    [this, handler = std::move(handler)](Told told) {
+                      if (std::get<LockPage>(told).next.empty()) {
+                        listed_ = std::vector<std::string>();
+                      }
+                      handler(std::move(told));
+                    });
+  }
+
   void answer(const CloseToNewNames& asked, Link::ToldHandler handler) {
     const std::string text = escape_text(asked.where_to);
     teach();
@@ -223,9 +254,12 @@ class FilesSession final : public Conversation {
       teach(create_lesson);
       teach(prune_lesson);
     }
-    prune_files({[this](const std::string& line, Handler then) { send(line, std::move(then)); },
-                 options_.server},
-                asked, std::move(handler));
+    prune_files(channel(), asked, std::move(handler));
+  }
+
+  [[nodiscard]] FilesChannel channel() {
+    return {[this](const std::string& line, Handler then) { send(line, std::move(then)); },
+            options_.server};
   }
 
   // Heartbeats of one epoch say nothing of another, even where the machine has not started anew.
@@ -401,11 +435,9 @@ class FilesSession final : public Conversation {
       } else if (listing->keys.names.size() + listing->awaited > kNamesToldMax) {
         listing->fault = too_many_names(options_.server);
       } else if (is_digest_key(result.substr(2))) {
-        ++progress_;
         ++listing->awaited;
         look_up(where, std::string(result.substr(2)), listing);
       } else if (const auto name = name_of_key(result.substr(2))) {
-        ++progress_;
         listing->keys.names.push_back(*name);
       }
     });
@@ -436,9 +468,8 @@ class FilesSession final : public Conversation {
   void answer(const ReadSealed& asked, Link::ToldHandler handler) {
     teach();
     send("R " + asked.group + ' ' + std::to_string(asked.epoch.value),
-         [this, reader = std::make_shared<SealedFilesReader>(options_.server, asked.after),
+         [reader = std::make_shared<SealedFilesReader>(options_.server, asked.after),
           handler = std::move(handler)](std::string_view result) {
-           ++progress_;
            if (auto complete = reader->on_result(result)) {
              handler(std::move(*complete));
            }
@@ -538,6 +569,7 @@ class FilesSession final : public Conversation {
   std::deque<Expected> expected_;     // without a handler: of another process
   std::uint32_t evicted_writes_ = 0;  // No content file may ever get the name of an earlier one.
   std::set<Lesson> taught_;
+  std::vector<std::string> listed_;    // This has all names while their pages are being read.
   std::map<std::string, Lock> locks_;  // WHERE|NAME
   std::string latest_;                 // of them
 };

@@ -63,7 +63,7 @@ std::string lease_annotations(const CasWrite& change) {
 std::string version_of_lease(const nlohmann::json& lease) {
   const std::string uid = json_text_at(lease, {"metadata", "uid"});
   const std::string version = json_text_at(lease, {"metadata", "resourceVersion"});
-  if (json_text_at(lease, {"kind"}) != "Lease" || uid.empty() || version.empty()) {
+  if (uid.empty() || version.empty()) {
     return {};
   }
   return R"("uid":)" + json_literal(uid) + R"(,"resourceVersion":)" + json_literal(version) + '\n' +

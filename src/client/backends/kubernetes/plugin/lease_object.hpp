@@ -18,7 +18,7 @@ inline constexpr const char* kLeaseKeyAnnotation = "dex-lock/key";
 inline constexpr const char* kLeaseTextAnnotation = "dex-lock/state";
 inline constexpr const char* kLeaseWakePrefix = "wake.dex-lock/";
 
-// Returns an empty text unless the object is a Lease.
+// Returns an empty text unless the object has a uid and a resourceVersion.
 [[nodiscard]] std::string version_of_lease(const nlohmann::json& lease);
 // Returns the JSON members that make a request conditional on the version.
 [[nodiscard]] std::string lease_preconditions(const std::string& version);

@@ -61,7 +61,9 @@ std::string query_escaped(std::string_view text) {
 
 // Returns an empty text unless the reply is a Lease.
 std::string lease_version(const Result<KubeReply>& reply, unsigned status) {
-  return reply && reply->status == status ? version_of_lease(reply->body) : "";
+  const bool is_lease =
+      reply && reply->status == status && json_text_at(reply->body, {"kind"}) == "Lease";
+  return is_lease ? version_of_lease(reply->body) : "";
 }
 
 // A 404 from a proxy, or for the namespace, says nothing about the Lease.
@@ -152,6 +154,9 @@ class LeaseStore final : public CasStore {
         for (const nlohmann::json& lease : json_at(reply->body, {"items"})) {
           std::string key = json_text_at(lease, {"metadata", "annotations", kLeaseKeyAnnotation});
           if (key.starts_with(kCasLockPrefix)) {
+            if (range.with_values) {
+              page.values.push_back(listed_value(key, lease));
+            }
             page.keys.push_back(std::move(key));
           }
         }
@@ -189,6 +194,15 @@ class LeaseStore final : public CasStore {
  private:
   [[nodiscard]] std::unexpected<Error> failure(const Result<KubeReply>& reply) const {
     return std::unexpected(api_.error_of(reply));
+  }
+
+  // A copy of a lock's Lease under another name is listed without a value.
+  [[nodiscard]] CasRead listed_value(const std::string& key, const nlohmann::json& lease) const {
+    if (json_text_at(lease, {"metadata", "name"}) != name_of(key)) {
+      return {};
+    }
+    return {version_of_lease(lease),
+            json_text_at(lease, {"metadata", "annotations", kLeaseTextAnnotation}), 0, ""};
   }
 
   [[nodiscard]] std::string name_of(std::string_view key) const {

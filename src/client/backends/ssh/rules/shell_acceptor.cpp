@@ -188,6 +188,15 @@ ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
   return answer(step.verdict);
 }
 
+std::optional<State> ShellAcceptor::listed_state(std::string_view pointer,
+                                                 std::string_view content) {
+  const std::string result = "= " + std::string(pointer) + ' ' + std::string(content);
+  if (fails_checksum(result) || !learn(result)) {
+    return std::nullopt;
+  }
+  return state_of(known_->durable, known_->soft, place_.boot);
+}
+
 std::optional<std::string> ShellAcceptor::seen() const {
   // If there are waiters, the next process has to read before it votes, so that it sees them.
   if (!known_ || known_->pointer.starts_with('-') || !tickets_.empty()) {

@@ -57,6 +57,11 @@ class ShellAcceptor {
   // Takes the result of an L that was sent in front of the current request's first line.
   void on_tickets(std::string_view result);
 
+  // Returns what a read shows of a lock with this pointer and no tickets. `content` is `NAME VALUE`.
+  // Returns nothing if the read would fail.
+  [[nodiscard]] std::optional<State> listed_state(std::string_view pointer,
+                                                  std::string_view content);
+
   // The state as it was last known, for another process that goes on with this connection; without
   // blanks. It is used as long as the store does not know better.
   [[nodiscard]] std::optional<std::string> seen() const;

@@ -169,3 +169,13 @@ list_keys() {
     if test "$verb" = X && is_removed "$file"; then continue; fi;
     case $key in *[!a-z0-9_%-]*) ;; *) echo "$id k $key";; esac; done;
   if test -d "$dir/$where"; then answer=.; else absent; fi; };
+
+# WHERE KEY...  Prints `k KEY/p.POINTER` for each lock that has one pointer and no tickets, and then `v NAME VALUE end` for
+# each of their contents that is readable.  The client reads all other locks with G.  The echo ends an unfinished line.
+tell_states() {
+  has sed || return 0;
+  (cd "$dir/$1" || exit; shift; set +f; pointers='' files='';
+  for key do set -- "$key"/[pt].*; pointer=${1#*/p.}; content=${pointer#*.};
+    if test $# = 1 && is_pointer "$pointer"; then pointers="$pointers $1" files="$files ./$key/c.${content%.*}"; fi; done;
+  # shellcheck disable=SC2086  # splits at blanks
+  test -z "$files" || { printf "$id k %s\\n" $pointers; sed -n "/^[!-~]* [!-~]* end\$/s/^/$id v /p" $files; echo "$id v -"; }); };
