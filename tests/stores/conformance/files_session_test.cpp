@@ -5,8 +5,10 @@
 #include <fstream>
 
 #include "protocol/record/lock_name.hpp"
+#include "protocol/wire/durable_text.hpp"
 #include "stores/conformance/acceptor_homes.hpp"
 #include "stores/conformance/shell_store_fixture.hpp"
+#include "unit/listed_locks.hpp"
 #include "unit/source_tree.hpp"
 
 namespace dexlock::testing::files_session_test {
@@ -16,17 +18,21 @@ using ::testing::HasSubstr;
 
 class Server {
  public:
-  explicit Server(const fs::path& root) {
-    Connecting how{.root = root.native(), .path = kServerPath};
+  explicit Server(const fs::path& root)
+      : Server({"sh", {found("sh")}}, {.root = root.native(), .path = kServerPath}) {}
+  Server(const ShellKind& shell, Connecting how) {
     how.taught = false;
-    session_ = std::make_unique<ShellSession>(ShellKind{"sh", {found("sh")}}, how);
+    session_ = std::make_unique<ShellSession>(shell, how);
     greeting_ = parse_greeting_line(session_->receive().value_or("EOF")).value_or(Greeting{});
-    conversation_ =
-        make_files_session([this](const std::string& line) { session_->send(line + "\n"); },
-                           {.boot = BootId{"b"},
-                            .writer = session_->unique().substr(0, 12),
-                            .server = "web1",
-                            .before = {}});
+    conversation_ = make_files_session(
+        [this](const std::string& line) {
+          ++requests;
+          session_->send(line + "\n");
+        },
+        {.boot = BootId{"b"},
+         .writer = session_->unique().substr(0, 12),
+         .server = "web1",
+         .before = {}});
   }
 
   [[nodiscard]] const Greeting& greeting() const { return greeting_; }
@@ -55,6 +61,8 @@ class Server {
     EXPECT_EQ(fault, nullptr) << fault->text;
     return fault == nullptr ? std::get<Answer>(reply) : Answer{};
   }
+
+  std::size_t requests = 0;
 
  private:
   template <class T>
@@ -119,6 +127,91 @@ class FilesSessionTickets : public FilesSessionEpochs {
     return scratch_.path() / "a" / where_text(in(old_, servers_[0])) / "k" / name;
   }
 };
+
+class FilesSessionPages : public ShellStore {
+ protected:
+  using Names = ListedLocks::Names;
+
+  void connect(const Connecting& how) {
+    server_.emplace(shell_, how);
+    const Group group{.id = "gid", .epoch = Epoch{1}, .members = {server_->incarnation()}};
+    ASSERT_TRUE(server_->change(GroupStep::Kind::propose, group));
+    ASSERT_TRUE(server_->change(GroupStep::Kind::activate, group));
+    place_ = {group.id, server_->incarnation(), group.epoch};
+    where_ = where_text(place_);
+  }
+  void hold(const std::string& name) {
+    server_->request(place_, name, Accept{.ballot = ballot(1), .value = held_by("c", 1)});
+  }
+  [[nodiscard]] fs::path content(const std::string& key) const {
+    return lock(key) / names_in(lock(key)).front();
+  }
+  ListedLocks list(const std::string& pattern = "*") {
+    server_->requests = 0;
+    return {{place_, pattern}, [this](const ListLocks& asked) { return server_->ask(asked); }};
+  }
+
+  std::optional<Server> server_;
+  Where place_;
+};
+
+INSTANTIATE_TEST_SUITE_P(Shells, FilesSessionPages, ::testing::ValuesIn(all_shells()),
+                         [](const auto& of) { return of.param.name; });
+
+TEST_P(FilesSessionPages, ListedStatesEqualReadsAndDoubtfulLocksHaveNone) {
+  connect(connecting());
+  const Names doubtful{"binary", "checksum", "no-content", "no-pointer", "queued", "two-pointers"};
+  std::ranges::for_each(doubtful, [this](const std::string& name) { hold(name); });
+  for (const std::string& name : Names{"a/B", "a0", "unterminated", "z", std::string(200, 'X')}) {
+    hold(name);
+  }
+  server_->request(place_, "a0", Heartbeat{{1}, 7, ballot(1)});
+  std::ofstream(content("binary")) << std::string(100'000, '\0');
+  std::string text = text_of(content("checksum"));
+  std::ofstream(content("checksum")) << text.replace(text.find(";n=1"), 4, ";n=2");
+  fs::remove(content("no-content"));
+  fs::remove(lock("no-pointer") / names_in(lock("no-pointer")).back());
+  std::ofstream(lock("queued") / "t.w1") << "a ticket\n";
+  std::ofstream(lock("two-pointers") / "p.9.9-w.0") << "";
+  fs::resize_file(content("unterminated"), fs::file_size(content("unterminated")) - 1);
+  const ListedLocks listed = list();
+  EXPECT_EQ(listed.names.size(), 11U);
+  // Whether a file without its newline is listed, and the one behind it, depends on the sed.
+  Names unlisted = listed.without_state;
+  std::erase_if(unlisted, [](const std::string& name) { return name >= "unterminated"; });
+  EXPECT_EQ(unlisted, doubtful);
+  listed.expect_same_as(
+      [this](const auto& name, const Read& read) { return server_->reply(place_, name, read); });
+  EXPECT_EQ(list("a?").names, Names{"a0"});
+}
+
+using FilesSessionManyLocks = FilesSessionPages;
+
+INSTANTIATE_TEST_SUITE_P(Shells, FilesSessionManyLocks, ::testing::Values(all_shells().front()),
+                         [](const auto& of) { return of.param.name; });
+
+TEST_P(FilesSessionManyLocks, ARequestReadsHundredsOfThem) {
+  connect(connecting());
+  const std::string value = durable_text(
+      {.promised = ballot(1), .accepted = ballot(1), .value = Record{.count = 1, .op = {"op"}}});
+  for (int number = 0; number < 1100; ++number) {
+    const std::string name = "order-" + std::to_string(number);
+    fs::create_directory(lock(name));
+    std::ofstream(lock(name) / "c.0-w") << name << ' ' << value << " end\n";
+    std::ofstream(lock(name) / "p.0.0-w.0") << "";
+  }
+  const ListedLocks listed = list();
+  EXPECT_EQ(listed.names.size(), 1100U);
+  EXPECT_EQ(listed.without_state, Names());
+  EXPECT_EQ(listed.pages, 2U);
+  EXPECT_EQ(server_->requests, 7U);
+}
+
+TEST_P(FilesSessionManyLocks, ABrokenSedLeavesThemToSingleReads) {
+  connect(with_tool("sed", "exit 1"));
+  hold("a");
+  EXPECT_EQ(list().without_state, Names{"a"});
+}
 
 TEST_F(FilesSessionTickets, TheListingOfAReleaseStopsOnlyAFastVoteThatHonorsTickets) {
   ask(Post{.ticket = ticket(1)});
