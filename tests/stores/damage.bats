@@ -18,6 +18,25 @@ advice() {
   run -1 grep -E 'mount|remote_path|reconfigure' holder.err
 }
 
+# bats test_tags=postgresql
+@test "a Client's error about an emptied store ends with a command that lets it start over" {
+  needs root-key
+  export PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python PYTHONDONTWRITEBYTECODE=1
+  local program='import dexlock, os, sys
+try:
+    with dexlock.Client(config_dir=os.environ["DEXLOCK_CONF"], state_dir="it\x27s | $HOME") as locks:
+        with locks.lock("job", wait=60) as held:
+            print(held.token)
+except dexlock.Error as error:
+    sys.exit(str(error))'
+  python3 -c "$program"
+  damage delete-all
+  run -1 python3 -c "$program"
+  [[ $output == *"$(advice)"*"reset on purpose"* ]]
+  env -u DEXLOCK_CONF -u DEXLOCK_STATE sh -c "${output##*run this instead: }"
+  [ "$(python3 -c "$program")" = 1 ]
+}
+
 @test "locks without their root are refused" {
   needs root-key
   local state

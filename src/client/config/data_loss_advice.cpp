@@ -1,12 +1,95 @@
 #include "client/config/data_loss_advice.hpp"
 
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <string_view>
+#include <vector>
+
+#include "base/hidden_passwords.hpp"
+#include "base/message_lines.hpp"
+#include "base/text.hpp"
+#include "client/config/url_parts.hpp"
 #include "protocol/paxos/assembly.hpp"
 
 namespace dexlock {
+namespace {
+
+std::string shell_assignment(std::string_view name, const std::string& value) {
+  const bool is_plain = std::ranges::all_of(value, [](char c) {
+    return is_ascii_alphanumeric(c) || std::string_view("/:@.,_-").contains(c);
+  });
+  // A quoted bar must not look like the end of a line of the message.
+  const std::string quoted =
+      with_each_replaced(with_each_replaced(value, "'", R"('\'')"), "| ", "|'' ");
+  return std::string(name) + '=' + (is_plain ? value : "'" + quoted + "'") + ' ';
+}
+
+// The shown address lacks the parameters that a command needs as well, such as sslmode. The advice
+// follows a successful login, so none of these is a part of a password with an unescaped &.
+std::string address_without_secrets(const ServerEntry& entry) {
+  if (!entry.backend->syntax().may_have_password || !entry.address.contains("://")) {
+    return entry.shown;
+  }
+  std::string url = entry.shown.substr(0, entry.shown.find('?'));
+  const UrlParts parts = split_url(entry.address);
+  for (const std::string_view parameter : parts.parameters) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    if (!name.contains("password") && !name.contains("secret") && !name.ends_with("_key") &&
+        !name.contains('%') && !has_secret_setting(parameter)) {
+      append_parameter(url, parameter);
+    }
+  }
+  if (const auto usual = parse_server_entry(entry.shown);
+      usual && usual->max_timeout != entry.max_timeout) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(entry.max_timeout);
+    append_parameter(url, "max_timeout=" + std::to_string(seconds.count()) + "s");
+  }
+  return url;
+}
+
+// Returns the start of a command line that uses the same locks and saved state as `config`.
+std::string program_for(const Config& config) {
+  if (!config.of_client || !config.servers.front().capabilities.hides_group) {
+    return "dex-lock";
+  }
+  std::string line;
+  StoreVariables variables = store_variables(config);
+  if (std::ranges::count(variables.login, "KUBECONFIG") > 0) {
+    variables.destination.emplace_back("KUBECONFIG");
+  }
+  for (const std::string& name : variables.destination) {
+    if (const char* value = std::getenv(name.c_str());
+        value != nullptr && !has_secret_setting(value)) {
+      line += shell_assignment(name, value);
+    }
+  }
+  if (config.source.starts_with('/')) {
+    line += shell_assignment("DEXLOCK_CONF", config.source);
+  }
+  if (!config.list.starts_with('/')) {
+    line += shell_assignment("DEXLOCK_SERVERS", address_without_secrets(config.servers.front()));
+  }
+  if (config.group) {
+    line += shell_assignment("DEXLOCK_GROUP", config.group->id);
+  }
+  if (!config.state_dir.empty()) {
+    line += shell_assignment("DEXLOCK_STATE", config.state_dir.parent_path().native());
+  }
+  return line + "dex-lock";
+}
+
+}  // namespace
 
 std::string data_loss_advice(const Config& config) {
   const std::string_view own = store_wording(config).data_loss_advice;
-  return own.empty() ? start_over_advice() : std::string(own);
+  return own.empty() ? start_over_advice()
+                     : with_each_replaced(std::string(own), "dex-lock restored",
+                                          program_for(config) + " restored");
+}
+
+std::string new_group_command(const Config& config) {
+  return program_for(config) + " init-lock --new-group";
 }
 
 }  // namespace dexlock

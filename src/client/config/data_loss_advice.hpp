@@ -1,7 +1,10 @@
 // What an operator has to do after the lock servers have lost data. Every error about such a loss
 // uses this text, because a step that is right for one kind of server repeats tokens on another.
 //
-// Threads: pure functions.
+// The user of a Client has no configuration for commands, so each command in these texts starts
+// with the variables that lead to the Client's locks. They never include a password.
+//
+// Threads: any; reads the environment.
 #pragma once
 
 #include <string>
@@ -12,5 +15,7 @@ namespace dexlock {
 
 // Returns the steps that make the locks safe to use after their data was deleted or rolled back.
 [[nodiscard]] std::string data_loss_advice(const Config& config);
+// Returns the command that makes this host forget the group that it last used on these servers.
+[[nodiscard]] std::string new_group_command(const Config& config);
 
 }  // namespace dexlock

@@ -11,7 +11,7 @@ std::string group_digest(std::string_view text) { return sha256_hex(text).substr
 
 Assembly new_assembly(const Config& config, const std::optional<std::string>& remembered_group) {
   Assembly assembly(shown_names(config), remembered_group, group_digest);
-  assembly.set_loss_advice(data_loss_advice(config));
+  assembly.set_loss_advice(data_loss_advice(config), new_group_command(config));
   if (config.names_group(remembered_group)) {
     assembly.set_origin(config.group->origin);
   }

@@ -49,7 +49,10 @@ Assembly::Assembly(Group group, Digest digest)
   group_ = std::move(group);
 }
 
-void Assembly::set_loss_advice(std::string advice) { loss_advice_ = std::move(advice); }
+void Assembly::set_loss_advice(std::string advice, std::string new_group) {
+  loss_advice_ = std::move(advice);
+  new_group_command_ = std::move(new_group);
+}
 
 void Assembly::report(bool fatal, std::string text, std::optional<std::size_t> server) {
   const auto known = std::ranges::find(problems_, text, &AssemblyProblem::text);
@@ -225,7 +228,8 @@ void Assembly::report_other_group(const std::string& found, const std::string& u
           "recovered yet, " +
           loss_advice_ +
           " | once the new group is the right one and no job holds a lock of the old "
-          "one, run init-lock --new-group on this host");
+          "one, run this on this host: " +
+          new_group_command_);
 }
 
 std::string Assembly::named_group_problem(const std::string& found) const {
@@ -250,7 +254,10 @@ std::string Assembly::external_loss(const std::string& used) const {
   return "this host last used " + names_.front() + " as group " + used +
          ", but it is now empty or was reset; check that the address still leads to the same place "
          "| if the data is permanently lost, " +
-         loss_advice_;
+         loss_advice_ +
+         " | if it was reset on purpose, as in development or a test, no program still uses its "
+         "locks, and tokens may start again at 1, run this instead: " +
+         new_group_command_;
 }
 
 void Assembly::adopt(std::size_t index, const Group& group) {

@@ -80,7 +80,8 @@ class Assembly {
   Assembly(Group group, Digest digest);
 
   // Sets the steps that problems recommend when the data is lost, instead of start_over_advice().
-  void set_loss_advice(std::string advice);
+  // `new_group` is the command that makes this host accept another group.
+  void set_loss_advice(std::string advice, std::string new_group);
   // Words the problems for a `remembered` group that the setting `origin` names.
   void set_origin(const std::string& origin) { origin_ = origin; }
   // Words the problems for a single external store, which has no directory or membership changes.
@@ -164,6 +165,7 @@ class Assembly {
   std::string wrong_length_;        // Set while a server is in a first epoch of another size.
   std::vector<AssemblyProblem> problems_;
   std::string loss_advice_ = start_over_advice();
+  std::string new_group_command_ = "init-lock --new-group";
   std::string origin_;
   bool hides_group_ = false;
 };

@@ -99,7 +99,7 @@ is_renewed_since() {
   dex-lock run job -- true
   sql -c 'DROP TABLE dex_lock'
   run -78 get-lock job
-  [[ $output == *"dex-lock restored --above"* && $output != *--new-group* ]]
+  [[ $output == *"dex-lock restored --above"*"reset on purpose"*"dex-lock init-lock --new-group"* ]]
 }
 
 lose_grant_in_failover() {

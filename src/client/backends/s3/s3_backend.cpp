@@ -38,7 +38,7 @@ class S3Backend final : public Backend {
             .unit = "bucket",
             .data_loss_advice =
                 "stop every program that uses the locks, then follow \"Recover from lost objects\" "
-                "in docs/s3.md",
+                "in docs/s3.md, which uses dex-lock restored --above TOKEN",
             .blocked_after = "after a restore",
             .no_registry = "the prefix has no registry",
             .registry_shard = "the object registry/",
