@@ -20,6 +20,18 @@ constexpr const char* kPgAnonymousWriters =
     "OR EXISTS (SELECT FROM pg_policy, unnest(polroles) AS allowed WHERE polrelid = t.oid AND "
     "polpermissive AND polcmd <> 'r' AND (allowed = 0 OR pg_has_role(id, allowed, 'USAGE'))))";
 
+// These are the default names of the tables in which migration tools record their progress. Drizzle
+// keeps its own in a separate schema, and manages public.
+constexpr const char* kPgMigrationTables =
+    "SELECT string_agg(DISTINCT relname::text, ', ') FROM pg_class WHERE relkind IN ('r', 'p') AND "
+    "lower(relname) IN ('alembic_version', 'django_migrations', '_prisma_migrations', "
+    "'__drizzle_migrations', 'flyway_schema_history', 'databasechangelog', 'schema_migrations', "
+    "'knex_migrations', 'sequelizemeta', 'migrations', "
+    "'__efmigrationshistory', 'goose_db_version', "
+    "'__diesel_schema_migrations') AND "
+    "(relnamespace = t.relnamespace OR (relname = '__drizzle_migrations' AND "
+    "t.relnamespace = to_regnamespace('public')))";
+
 std::string column_of(const PgOutcome& row, const char* name) {
   return row.at(0, PQfnumber(row.result.get(), name));
 }
@@ -79,7 +91,8 @@ PgStatement pg_findings_query(const std::string& table) {
                       "replication.*, "
                       "(SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM ") +
               kPgLockTables + " AND oid <> t.oid) AS others, (" + kPgAnonymousWriters +
-              ") AS writers FROM (SELECT count(*) AS standbys, count(sync_state) AS visible, "
+              ") AS writers, (" + kPgMigrationTables +
+              ") AS migrations FROM (SELECT count(*) AS standbys, count(sync_state) AS visible, "
               "count(*) FILTER (WHERE sync_state <> 'sync' AND NOT (sync_state = 'quorum' AND " +
               kPgAllSynchronous + ")) AS uncertain FROM " + kPgStandbys +
               ") AS replication LEFT JOIN pg_class AS t ON t.oid = to_regclass(nullif($1, ''))",
@@ -98,6 +111,12 @@ std::vector<StoreFinding> pg_findings(const PgOutcome& row, const std::string& t
                      "other schemas have separate lock tables (" + others + ")",
                      "check that all clients of your locks use " + table +
                          ", and name its schema with lock_schema in their URLs"});
+  }
+  if (const std::string tables = column_of(row, "migrations"); !tables.empty()) {
+    found.push_back({PgLevel::warn, "server",
+                     "a migration tool (" + tables + ") manages the schema of " + table +
+                         " and may drop that table, which could give a lock two holders",
+                     kPgMoveAdvice});
   }
   if (const std::string writers = column_of(row, "writers"); !writers.empty()) {
     found.push_back({PgLevel::warn, "server",

@@ -25,14 +25,16 @@ constexpr const char* kPgSetup =
     "set_config('default_transaction_isolation', 'read committed', false) || "
     "set_config('lock_timeout', '3s', false) END";
 
-// This column spares PgTable its search in the usual case, and makes the same choice.
+// This column spares PgTable its search in the usual case, and makes the same choice. It is null if
+// the search path leads to another table than lock_schema does.
 std::string table_schema_column() {
   return std::string(
              ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT quote_ident(name) FROM "
-             "unnest(CASE WHEN $2::text = '' THEN current_schemas(false) ELSE ARRAY[$2::name] END) "
+             "(SELECT name FROM unnest(current_schemas(false) || $2::text::name) "
              "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') AND "
              "quote_ident(name) IN (SELECT relnamespace::regnamespace::text FROM ") +
-         kPgLockTables + ") ORDER BY place LIMIT 1) END";
+         kPgLockTables +
+         ") ORDER BY place LIMIT 1) AS found WHERE $2::text IN ('', name::text)) END";
 }
 
 // Returns false if the login was canceled or the deadline has passed.

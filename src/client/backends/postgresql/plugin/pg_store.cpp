@@ -50,7 +50,7 @@ class PgStore final : public CasStore {
                 newest_ = made;
                 return made;
               }),
-        table_(pool_, address_.value_or(PgAddress()), options.may_create) {}
+        table_(pool_, address_.value_or(PgAddress()), options) {}
   ~PgStore() override { alive_.forget(); }
 
   void read(const std::string& key, Handler<CasRead> handler) override {

@@ -12,6 +12,9 @@ namespace {
 // Clients create tables one at a time, under the advisory lock whose key spells "dex_lock".
 constexpr const char* kPgCreationLock = "pg_catalog.pg_advisory_xact_lock(7234320727677035371)";
 constexpr int kPgCreationsMax = 2;
+constexpr const char* kPgInSearchPath =
+    " AND relnamespace IN (SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = ANY "
+    "(current_schemas(false)))";
 
 std::string sql_literal(std::string_view text) {
   std::string literal = "E'";
@@ -37,6 +40,33 @@ std::unexpected<Error> table_could_hide(const std::string& schema, const std::st
           ".dex_lock from the clients that find it through the search path; set lock_schema to " +
           usual +
           " to share their locks, or to a schema outside their search path to have separate locks");
+}
+
+std::unexpected<Error> second_table_refused(const std::string& schema, const std::string& other) {
+  return fail(Errc::bad_config,
+              "the option lock_schema selects " + schema +
+                  ".dex_lock, but clients without it use " + other +
+                  ".dex_lock, so a lock could have one holder in each table; " + kPgMoveAdvice +
+                  "; if you want separate locks, put lock_schema into the URL instead");
+}
+
+std::string second_table_warning(const std::string& schema, const std::string& other) {
+  return "the locks in " + schema + ".dex_lock are separate from those in " + other +
+         ".dex_lock, which clients without lock_schema use | a lock can have one holder in each "
+         "table | unless you want separate locks, " +
+         kPgMoveAdvice;
+}
+
+std::string default_schema_warning(const std::string& schema) {
+  return "created the table " + schema +
+         ".dex_lock, because lock_schema is not set | a migration tool that manages this schema "
+         "may drop the table, and a lock can then have two holders | before you set lock_schema, " +
+         kPgMoveAdvice;
+}
+
+// Returns the condition that the selected schemas have no lock table.
+std::string has_no_table(const std::string& selection = "") {
+  return std::string("NOT EXISTS (SELECT FROM ") + kPgLockTables + selection + ")";
 }
 
 std::unexpected<Error> no_usable_schema() {
@@ -68,15 +98,16 @@ std::string PgTable::Schemas::first_with_table() const {
   return found == path.end() ? "" : *found;
 }
 
-PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_create)
-    : pool_(pool), address_(std::move(address)), may_create_(may_create) {}
+PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, CasStoreOptions options)
+    : pool_(pool), address_(std::move(address)), options_(std::move(options)) {}
 
 PgLogin PgTable::login() const {
   return {address_.url, name_.empty() ? std::optional(address_.lock_schema) : std::nullopt};
 }
 
 void PgTable::on_login(const std::string& schema) {
-  if (name_.empty() && !schema.empty()) {
+  // After a creation, the search must finish, because it may have to warn.
+  if (name_.empty() && created_in_.empty() && !schema.empty()) {
     name_ = schema + ".dex_lock";
   }
 }
@@ -138,8 +169,14 @@ void PgTable::search() {
     const char* variable = std::getenv("PGOPTIONS");
     const bool may_add =
         path && (address_.has_options || variable == nullptr || outcome.options != variable);
-    if (!address_.lock_schema.empty()) {
-      use_requested(usual);
+    const bool has_request = !address_.lock_schema.empty();
+    if (path && outcome.is_pooled && has_request) {
+      read_schemas(path, [this, usual](const Schemas& wanted, const PgOutcome&) {
+        const std::string other = wanted.first_with_table();
+        use_requested(usual, other.empty() ? usual.first_with_table() : other);
+      });
+    } else if (has_request) {
+      use_requested(usual, usual.first_with_table());
     } else if (path && outcome.is_pooled) {
       // A pooler may ignore the options. Version 0.3.0 then uses the table in the usual path, so a
       // new table would separate this client from older ones with the same URL.
@@ -152,11 +189,20 @@ void PgTable::search() {
   });
 }
 
-void PgTable::use_requested(const Schemas& schemas) {
+void PgTable::use_requested(const Schemas& schemas, const std::string& other) {
   const std::string usual = schemas.first_with_table();
   const bool comes_first =
       std::ranges::find(schemas.path, schemas.requested) < std::ranges::find(schemas.path, usual);
-  if (schemas.has_table(schemas.requested)) {
+  const bool is_second = !other.empty() && other != schemas.requested;
+  if (is_second && address_.is_strict) {
+    // This also applies if both tables exist, because an administrator may have made the new one.
+    finish(second_table_refused(schemas.requested, other));
+  } else if (schemas.has_table(schemas.requested)) {
+    if (is_second) {
+      // A command warns only at the creation, because cron would mail the warning of every run.
+      (created_in_.empty() ? options_.warn_application
+                           : options_.warn)(second_table_warning(schemas.requested, other));
+    }
     use(schemas.requested);
   } else if (!usual.empty() &&
              (comes_first || std::ranges::count(schemas.users, schemas.requested) > 0)) {
@@ -164,32 +210,36 @@ void PgTable::use_requested(const Schemas& schemas) {
   } else if (schemas.hides_public(schemas.requested)) {
     finish(table_could_hide(schemas.requested, "public"));
   } else {
-    create(schemas.requested, !schemas.has_requested, true);
+    create(schemas.requested, !schemas.has_requested,
+           address_.is_strict ? has_no_table(kPgInSearchPath) : "true");
   }
 }
 
 void PgTable::use_path(const Schemas& schemas, bool may_add) {
   if (const std::string schema = schemas.first_with_table(); !schema.empty()) {
+    if (schema == created_in_) {
+      options_.warn_application(default_schema_warning(schema));
+    }
     use(schema);
   } else if (!schemas.with_table.empty() && !may_add) {
     finish(table_is_elsewhere(schemas.with_table));
   } else if (!schemas.path.empty() && schemas.hides_public(schemas.path.front())) {
     finish(table_could_hide(schemas.path.front(), "public"));
   } else if (!schemas.path.empty()) {
-    create(schemas.path.front(), false, may_add);
-  } else if (may_create_) {
+    create(schemas.path.front(), false, may_add ? "true" : has_no_table());
+  } else if (options_.may_create) {
     finish(no_usable_schema());
   } else {
     finish({});
   }
 }
 
-void PgTable::create(const std::string& schema, bool with_schema, bool may_add) {
+void PgTable::create(const std::string& schema, bool with_schema, const std::string& condition) {
   creation_ = (with_schema ? "CREATE SCHEMA IF NOT EXISTS " + schema + "; " : "") +
               "CREATE TABLE IF NOT EXISTS " + schema +
               R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
               "value text NOT NULL);";
-  if (!may_create_) {
+  if (!options_.may_create) {
     finish({});
     return;
   }
@@ -199,8 +249,7 @@ void PgTable::create(const std::string& schema, bool with_schema, bool may_add) 
                                       "that object"));
     return;
   }
-  const std::string condition =
-      may_add ? "true" : std::string("NOT EXISTS (SELECT FROM ") + kPgLockTables + ")";
+  created_in_ = schema;
   const std::string block = std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition +
                             " THEN " + creation_ + " END IF; END";
   // The connection reads committed data, so the condition sees the table of the previous client.

@@ -12,15 +12,19 @@
 #include <string>
 #include <vector>
 
+#include "client/backends/cas/rules/store.hpp"
 #include "client/backends/postgresql/plugin/pg_connection.hpp"
 
 namespace dexlock {
+
+inline constexpr const char* kPgMoveAdvice =
+    "follow \"Move the table to another schema\" in docs/postgresql.md";
 
 class PgTable {
  public:
   using Handler = std::function<void(const Result<void>&)>;
 
-  PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_create);
+  PgTable(CallPool<PgConnection>& pool, PgAddress address, CasStoreOptions options);
 
   // The name stays empty if there is no table and this client may not create one.
   void find(Handler handler);
@@ -49,17 +53,20 @@ class PgTable {
   void read_schemas(const std::optional<std::string>& path,
                     std::function<void(const Schemas&, const PgOutcome&)> then);
   void search();
-  void use_requested(const Schemas& schemas);
+  // `other` has the table that this client would use without lock_schema, or is empty.
+  void use_requested(const Schemas& schemas, const std::string& other);
   void use_path(const Schemas& schemas, bool may_add);
-  void create(const std::string& schema, bool with_schema, bool may_add);
+  // The table is created only if `condition` holds once it is this client's turn.
+  void create(const std::string& schema, bool with_schema, const std::string& condition);
   void use(const std::string& schema);
   void finish(const Result<void>& result);
 
   CallPool<PgConnection>& pool_;
   const PgAddress address_;
-  const bool may_create_;
+  const CasStoreOptions options_;
   int creations_ = 0;
-  std::string creation_;  // These statements create the table, if there is a schema for it.
+  std::string creation_;    // These statements create the table, if there is a schema for it.
+  std::string created_in_;  // This client has tried to create the table in this schema.
   std::string name_;
   std::vector<Handler> waiting_;
 };
