@@ -115,8 +115,7 @@ void CasServer::set_listening(std::uint64_t id, bool is_listening) {
 
 void CasServer::notify(const CasWrite& change) {
   for (const auto& [id, mailbox] : mailboxes_) {
-    if (!change.is_news || !mailbox.is_listening ||
-        std::ranges::count(change.mailboxes, mailbox.name) == 0) {
+    if (!mailbox.is_listening || std::ranges::count(change.notified, mailbox.name) == 0) {
       continue;
     }
     if (sim_.network.fate(mailbox.host, 0, Direction::to_client) == Fate::arrives) {

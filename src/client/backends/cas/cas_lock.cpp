@@ -506,8 +506,8 @@ void CasLock::write(Plan&& plan) {
                   .text = stored_lock_text(plan.next),
                   .holder = holders_text(plan.next.durable.value),
                   .mailboxes = mailboxes_of(known_->lock, plan.next),
-                  .news = plan.next.news,
-                  .is_news = news};
+                  .notified = mailboxes_to_notify(known_->lock, plan.next),
+                  .news = plan.next.news};
   const bool is_for_tickets = !has_priority_ && known_->lock.beats == plan.next.beats &&
                               !tickets_.is_paused() &&
                               std::ranges::any_of(batch_, [](const Asked& asked) {

@@ -144,6 +144,26 @@ std::chrono::milliseconds asked_span(const StoredLock& lock, const Request& requ
   return span;
 }
 
+// Returns true if the lock goes to waiters, and nothing else changes that could end a wait.
+bool is_plain_handover(const Record& before, const Record& after) {
+  const auto is_successor = [&](const Holder& holder) {
+    return holder.ticket && before.find(holder.token) == nullptr;
+  };
+  return std::ranges::any_of(after.holders, is_successor) && after.gate == before.gate &&
+         after.done == before.done && after.reservations == before.reservations &&
+         after.capacity == before.capacity;
+}
+
+bool has_ticket(std::span<const QueuedTicket> tickets, const ClientId& client) {
+  return std::ranges::find(tickets, client, client_of) != tickets.end();
+}
+
+void add_mailbox(std::vector<std::string>& mailboxes, const QueuedTicket& queued) {
+  if (std::ranges::find(mailboxes, queued.mailbox) == mailboxes.end()) {
+    mailboxes.push_back(queued.mailbox);
+  }
+}
+
 std::string seconds_text(std::chrono::milliseconds span) {
   return std::to_string(std::chrono::ceil<std::chrono::seconds>(span).count()) + "s";
 }
@@ -223,9 +243,36 @@ std::vector<std::string> mailboxes_of(const StoredLock& before, const StoredLock
   std::vector<std::string> mailboxes;
   for (const StoredLock* lock : {&before, &after}) {
     for (const QueuedTicket& queued : head_of(*lock)) {
-      if (std::ranges::find(mailboxes, queued.mailbox) == mailboxes.end()) {
-        mailboxes.push_back(queued.mailbox);
-      }
+      add_mailbox(mailboxes, queued);
+    }
+  }
+  return mailboxes;
+}
+
+std::vector<std::string> mailboxes_to_notify(const StoredLock& before, const StoredLock& after) {
+  if (!is_plain_handover(before.durable.value, after.durable.value)) {
+    return is_news(before, after) ? mailboxes_of(before, after) : std::vector<std::string>();
+  }
+  std::vector<std::string> mailboxes;
+  const Record& record = after.durable.value;
+  for (const QueuedTicket& queued : before.queue) {
+    if (record.find(client_of(queued)) != nullptr) {
+      add_mailbox(mailboxes, queued);
+    }
+  }
+  // The releasing client may not have seen the ticket of another waiter that fits.
+  if (record.holders.front().mode != Mode::exclusive && !after.queue.empty()) {
+    add_mailbox(mailboxes, after.queue.front());
+  }
+  for (const QueuedTicket& queued : head_of(before)) {
+    if (!has_ticket(head_of(after), client_of(queued))) {
+      add_mailbox(mailboxes, queued);
+    }
+  }
+  // A waiter that enters the head has to refresh its ticket.
+  for (const QueuedTicket& queued : head_of(after)) {
+    if (!has_ticket(head_of(before), client_of(queued))) {
+      add_mailbox(mailboxes, queued);
     }
   }
   return mailboxes;

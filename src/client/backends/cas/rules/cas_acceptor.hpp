@@ -53,7 +53,11 @@ class CasAcceptor {
 // Returns the mailboxes of the waiters at the head of the queue in either state.
 [[nodiscard]] std::vector<std::string> mailboxes_of(const StoredLock& before,
                                                     const StoredLock& after);
-// Returns true if those waiters must be notified of the change.
+// Returns the mailboxes of the waiters that must read the lock after the change. For a handover,
+// those are the successors, the waiters that enter or leave the head, and one that may fit too.
+[[nodiscard]] std::vector<std::string> mailboxes_to_notify(const StoredLock& before,
+                                                           const StoredLock& after);
+// Returns true if the record or the head of the queue has changed.
 [[nodiscard]] bool is_news(const StoredLock& before, const StoredLock& after);
 
 }  // namespace dexlock

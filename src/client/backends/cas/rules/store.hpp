@@ -44,10 +44,11 @@ struct CasWrite {
   std::uint32_t timeline = 0;       // The store must be on this timeline.
   std::optional<std::string> text;  // Without a text, the key is deleted.
   std::string holder = {};          // The store's own tools may show this.
-  // The clients that listen to these mailboxes are notified if `is_news` is set.
+  // These belong to the waiters at the head of the queue. A store whose watches select keys by
+  // their content stores them with the key. Any other store notifies only `notified`.
   std::vector<std::string> mailboxes = {};
+  std::vector<std::string> notified = {};
   std::uint64_t news = 0;
-  bool is_news = false;
 };
 
 // This is the new version, or nothing if a condition did not hold and nothing was written.

@@ -247,9 +247,7 @@ class PgStore final : public CasStore {
     }
   }
 
-  static bool notifies(const CasWrite& change) {
-    return change.is_news && !change.mailboxes.empty();
-  }
+  static bool notifies(const CasWrite& change) { return !change.notified.empty(); }
 
   // A counter would repeat after a deletion.
   std::string new_version() { return std::to_string(random_() >> 1U); }
@@ -371,7 +369,7 @@ class PgStore final : public CasStore {
     }
     values.push_back(std::to_string(change.news) + ' ' + values.front());
     values.emplace_back();
-    for (const std::string& mailbox : change.mailboxes) {
+    for (const std::string& mailbox : change.notified) {
       values.back() += (values.back().empty() ? "dex_lock_" : ",dex_lock_") + mailbox;
     }
     return {"WITH done AS (" + update_text_ +

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -101,6 +102,50 @@ TEST_F(CasRules, WritingTheSameRecordAgainIsNeitherActivityNorNews) {
   ASSERT_EQ(verdict(Accept{ballot(2, 1), held(7, "ann"), std::nullopt}), Verdict::accepted);
   EXPECT_EQ(lock.active_at, 5s);
   EXPECT_FALSE(is_news(before, lock));
+}
+
+// Twelve waiters are queued behind a holder. Each has its number as its name and its mailbox.
+class CasNotifications : public ::testing::Test {
+ protected:
+  CasNotifications() {
+    before.durable.value = held(7, "ann");
+    for (std::uint32_t number = 1; number <= 12; ++number) {
+      const std::string name = std::to_string(number);
+      before.queue.push_back({{.number = number, .claim = {{name}}, .terms = kTerms}, name});
+    }
+  }
+
+  std::set<std::string> notified(const std::vector<std::string>& successors, Record next = {}) {
+    StoredLock after = before;
+    for (const std::string& name : successors) {
+      next.holders.push_back(held(8 + next.holders.size(), name).holders.front());
+      next.holders.back().ticket.emplace();
+      next.holders.back().mode = mode;
+      std::erase_if(after.queue, [&](const auto& queued) { return queued.mailbox == name; });
+    }
+    after.durable.value = next;
+    const auto mailboxes = mailboxes_to_notify(before, after);
+    return {mailboxes.begin(), mailboxes.end()};
+  }
+
+  using Names = std::set<std::string>;
+  StoredLock before;
+  Mode mode = Mode::exclusive;
+};
+
+TEST_F(CasNotifications, AHandoverWakesTheSuccessorsAndThoseThatEnterTheHead) {
+  EXPECT_EQ(notified({"1"}), (Names{"1", "9"}));
+  EXPECT_EQ(notified({"3"}), (Names{"3", "9"}));
+  mode = Mode::shared;
+  EXPECT_EQ(notified({"1", "2", "3"}), (Names{"1", "2", "3", "4", "9", "10", "11"}));
+}
+
+TEST_F(CasNotifications, AnyOtherChangeWakesTheWholeHead) {
+  EXPECT_EQ(notified({}).size(), kQueueHead);
+  Record finished;
+  finished.done.push_back({.key = "today", .token = {7}});
+  EXPECT_EQ(notified({"1"}, finished).size(), kQueueHead + 1);
+  EXPECT_TRUE(mailboxes_to_notify(before, before).empty());
 }
 
 TEST_F(CasRules, AWaiterBeyondAFullQueueGetsNoTicket) {
