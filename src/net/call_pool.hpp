@@ -1,15 +1,18 @@
 // Sends calls over a few connections to one server. Each connection carries one call at a time.
-// A call has no time limit. Its owner destroys the pool when it has waited long enough.
+// A call has no time limit. Its owner destroys the pool when it has waited long enough. The pool
+// closes connections that it has not needed for a while, except the last one.
 //
 // A Connection is constructed with ConnectionEvents, and starts to connect. It has the types
 // Request and Response, and `send(Request, std::function<void(Response)>)`. It reports every
 // failure with on_end, and calls no handler from inside a call. A Response may have a member
-// `closes`, which means that its connection takes no further call.
+// `closes`, which means that its connection takes no further call. A Connection may have a function
+// `is_listening`, which means that it is the one to keep.
 //
 // Threads: the event loop's. A handler may make calls, but must not destroy the pool.
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -21,6 +24,9 @@
 #include "os/alive.hpp"
 
 namespace dexlock {
+
+// A spare connection is closed after one or two such periods without a call.
+inline constexpr std::chrono::seconds kSpareConnectionPeriod{10};
 
 struct ConnectionEvents {
   std::function<void()> on_ready;
@@ -38,10 +44,11 @@ class CallPool {
   struct Limits {
     std::size_t connections = 1;
     std::size_t backlog = 0;  // It opens another one if more calls than this wait for each.
+    std::function<bool()> may_grow = {};  // It can always open its first connection.
   };
 
   CallPool(PluginLoop& loop, Limits limits, Connect connect)
-      : loop_(loop), limits_(limits), connect_(std::move(connect)) {}
+      : loop_(loop), limits_(std::move(limits)), connect_(std::move(connect)) {}
 
   void call(Request request, Handler handler) {
     waiting_.push_back(std::make_shared<Job>(std::move(request), std::move(handler)));
@@ -68,8 +75,10 @@ class CallPool {
     ahead_ = slots_.empty() ? ahead_ : 0;
   }
 
-  // This does not close any connection.
-  void limit_connections(std::size_t most) { limits_.connections = most; }
+  // Keeps one connection, and those that have a call or are still connecting.
+  void close_spare_connections() {
+    close_spare_if([](const Slot&) { return true; });
+  }
 
   // Closes each connection once its call has ended.
   void renew_connections() {
@@ -92,6 +101,7 @@ class CallPool {
     std::shared_ptr<Job> job;
     bool is_ready = false;
     bool is_outdated = false;
+    bool was_used = true;  // It has been opened or has had a call since the latest sweep.
     Alive alive;
   };
   using SlotAt = typename std::list<Slot>::iterator;
@@ -102,6 +112,7 @@ class CallPool {
       if (slot->is_ready && !slot->job) {
         slot->job = std::move(waiting_.front());
         waiting_.pop_front();
+        slot->was_used = true;
         slot->connection->send(std::move(slot->job->request),
                                slot->alive.only([this, slot](Response response) {
                                  on_response(slot, std::move(response));
@@ -111,13 +122,45 @@ class CallPool {
     const bool is_worth_it = waiting_.size() > limits_.backlog * slots_.size() &&
                              slots_.size() < limits_.connections &&
                              std::ranges::all_of(slots_, &Slot::is_ready);
-    if (is_worth_it && (may_connect || slots_.empty())) {
+    if (is_worth_it && (slots_.empty() || (may_connect && may_grow()))) {
       add_connection();
       connect_ahead(ahead_);
     }
   }
 
+  [[nodiscard]] bool may_grow() const { return !limits_.may_grow || limits_.may_grow(); }
+
+  // The connection to keep moves to the front, where it gets the next call.
+  void close_spare_if(bool (*is_spare)(const Slot&)) {
+    auto kept = std::ranges::find_if(slots_, &Slot::is_ready);
+    if (kept == slots_.end()) {
+      return;
+    }
+    if constexpr (requires { kept->connection->is_listening(); }) {
+      const auto listening = std::ranges::find_if(
+          slots_, [](const Slot& slot) { return slot.connection->is_listening(); });
+      kept = listening == slots_.end() ? kept : listening;
+    }
+    slots_.splice(slots_.begin(), slots_, kept);
+    for (auto slot = std::next(kept); slot != slots_.end();) {
+      slot = slot->is_ready && !slot->job && is_spare(*slot) ? remove(slot) : std::next(slot);
+    }
+  }
+
+  void sweep_later() {
+    sweep_ = loop_.after(kSpareConnectionPeriod, [this] {
+      close_spare_if([](const Slot& slot) { return !slot.was_used; });
+      for (Slot& slot : slots_) {
+        slot.was_used = slot.job != nullptr;
+      }
+      slots_.size() > 1 ? sweep_later() : sweep_.reset();
+    });
+  }
+
   void add_connection() {
+    if (!slots_.empty() && !sweep_) {
+      sweep_later();
+    }
     const auto slot = slots_.emplace(slots_.end());
     slot->connection =
         connect_({slot->alive.only([this, slot] {
@@ -161,7 +204,7 @@ class CallPool {
   }
 
   PluginLoop& loop_;
-  Limits limits_;
+  const Limits limits_;
   std::size_t ahead_ = 0;
   const Connect connect_;
   std::list<std::shared_ptr<Job>> waiting_;
@@ -169,6 +212,7 @@ class CallPool {
   std::list<std::shared_ptr<Connection>> closed_;
   PluginLoop::Timer restart_;
   PluginLoop::Timer cleanup_;
+  PluginLoop::Timer sweep_;
 };
 
 }  // namespace dexlock

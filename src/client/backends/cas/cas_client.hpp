@@ -55,6 +55,7 @@ class CasClient {
   }
 
   std::string mailbox;
+  const void* newest_link = nullptr;  // This link has greeted last, and is still open.
   SlowSpell slowness;
   SteadyTime written_at;  // The latest write of any key ended at this time.
   std::chrono::nanoseconds write_took{};

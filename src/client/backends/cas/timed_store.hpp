@@ -47,6 +47,7 @@ class TimedCasStore final : public CasStore {
     return adapter_->is_short_of_connections();
   }
 
+  [[nodiscard]] bool has_open_calls() const { return open_calls_ > 0; }
   [[nodiscard]] std::uint64_t answers() const { return watch_.answers(); }
 
  private:
@@ -60,6 +61,7 @@ class TimedCasStore final : public CasStore {
   CasClient& client_;
   const Link::Handlers handlers_;
   CallWatch watch_;
+  std::size_t open_calls_ = 0;
   std::optional<Role> role_;
   const std::unique_ptr<CasStore> adapter_;
 };

@@ -69,6 +69,7 @@ class PgConnection {
   ~PgConnection();
 
   void send(PgStatement&& statement, std::function<void(PgOutcome)> handler);
+  [[nodiscard]] bool is_listening() const { return on_notification_ != nullptr; }
   // While the connection is being made, this describes the attempts if one of them has failed.
   [[nodiscard]] std::string login_failures() const {
     return connector_ ? connector_->failures() : "";

@@ -10,8 +10,8 @@ namespace dexlock {
 namespace {
 
 // The first six columns are the connections and their limit for the server, the user and the
-// database. The last one may count too many standbys, but never too few. Every user can see all
-// this. The functions are much cheaper in a new session than the views that are built on them.
+// database. The next one may count too many standbys, but never too few. The last one counts the
+// connections of dex-lock. Every user can see all this. The functions are much cheaper in a new session than the views that are built on them.
 constexpr const char* kPgHealthQuery =
     "SELECT count(datid), current_setting('max_connections')::int - "
     "current_setting('superuser_reserved_connections')::int - "
@@ -26,9 +26,11 @@ constexpr const char* kPgHealthQuery =
     "(strpos(current_setting('synchronous_standby_names'), '*') > 0 OR "
     "strpos(lower(current_setting('synchronous_standby_names')), lower(application_name)) > 0)) < "
     "coalesce(substring(current_setting('synchronous_standby_names'), "
-    "'^[A-Za-z ]*([0-9]+) *[(]')::int, 1) "
+    "'^[A-Za-z ]*([0-9]+) *[(]')::int, 1), "
+    "count(datid) FILTER (WHERE application_name = current_setting('application_name')) "
     "FROM pg_stat_get_activity(NULL)";
 constexpr int kPgStandbyColumn = 6;
+constexpr int kPgPeersColumn = 7;
 
 // No timeout ends a commit that waits for a standby, even after its client has gone. A cancel
 // request through PgBouncer can hit another client or crash it in some releases. Instead, the next
@@ -55,6 +57,7 @@ const char* PgHealth::take_query() {
     return nullptr;
   }
   next_query_ = now + period_;
+  has_room_ = !counts_connections_;
   return kPgHealthQuery;
 }
 
@@ -64,6 +67,7 @@ const char* PgHealth::take_cleanup() {
 
 void PgHealth::on_login() {
   next_query_ = {};
+  has_room_ = !counts_connections_;
   may_query_ = true;
   may_clean_ = true;
   needs_cleanup_ = false;
@@ -79,12 +83,16 @@ void PgHealth::on_query(const PgOutcome& row) {
   period_ = kPgHealthPeriod + kPgHealthPeriodPerConnection * number(0);
   lacks_standby_ = row.at(0, kPgStandbyColumn) == "t";
   needs_cleanup_ = lacks_standby_;
+  counts_connections_ = may_query_ && !row.is_pooled;
   is_short_ = is_nearly_short_ = false;
+  has_room_ = true;
   for (int column = 0; column < kPgStandbyColumn && !row.is_pooled; column += 2) {
     const long limit = number(column + 1);
     const long spare = std::clamp(limit / 4, kPgSpareMin, kPgSpareMax);
     is_short_ |= limit > 0 && limit - number(column) < spare;
     is_nearly_short_ |= limit > 0 && limit - number(column) < 2 * spare;
+    const long peers = std::min(number(kPgPeersColumn), number(column));
+    has_room_ &= limit <= 0 || limit - number(column) - peers >= spare;
   }
 }
 

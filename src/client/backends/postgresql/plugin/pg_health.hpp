@@ -30,6 +30,12 @@ class PgHealth {
   [[nodiscard]] bool is_short_of_connections() const { return is_short_; }
   // Returns true if the remaining connections are needed for the first waiters of each queue.
   [[nodiscard]] bool is_nearly_short() const { return is_nearly_short_; }
+  // Returns true if the server can spare another connection, even if every other connection of
+  // dex-lock is doubled at the same time. It is false while a new count is due after a login or
+  // is on its way.
+  [[nodiscard]] bool has_room() const { return has_room_; }
+  // Returns false behind a pooler, and for a user who may not read the statistics.
+  [[nodiscard]] bool counts_connections() const { return counts_connections_; }
   [[nodiscard]] bool lacks_standby() const { return lacks_standby_; }
 
  private:
@@ -40,6 +46,8 @@ class PgHealth {
   bool needs_cleanup_ = false;
   bool is_short_ = false;
   bool is_nearly_short_ = false;
+  bool has_room_ = false;
+  bool counts_connections_ = true;
   bool lacks_standby_ = false;
 };
 

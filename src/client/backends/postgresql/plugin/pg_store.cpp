@@ -8,6 +8,7 @@
 
 #include "client/backends/cas/rules/store.hpp"
 #include "client/backends/postgresql/plugin/pg_connection.hpp"
+#include "client/backends/postgresql/plugin/pg_connection_use.hpp"
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "client/backends/postgresql/plugin/pg_findings.hpp"
 #include "client/backends/postgresql/plugin/pg_standbys.hpp"
@@ -21,8 +22,6 @@ namespace {
 constexpr std::string_view kPgSerializationFailure = "40001";
 constexpr std::chrono::seconds kPgListenRetry{1};
 constexpr std::size_t kPgConnectionsMax = 4;
-// The calls of one request follow each other within this time, and share a connection.
-constexpr std::chrono::milliseconds kPgLinger{20};
 // At most this many batches of updates are running or waiting for a connection.
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
@@ -40,7 +39,10 @@ class PgStore final : public CasStore {
   PgStore(const CasStoreOptions& options, std::shared_ptr<PluginLoop> loop)
       : loop_(std::move(loop)),
         address_(parse_pg_address(options.address)),
-        pool_(*loop_, {.connections = kPgConnectionsMax, .backlog = 2},
+        pool_(*loop_,
+              {.connections = kPgConnectionsMax,
+               .backlog = 2,
+               .may_grow = [this] { return use_.may_open_another(); }},
               [this](ConnectionEvents events) {
                 auto made = std::make_shared<PgConnection>(
                     *loop_,
@@ -198,14 +200,11 @@ class PgStore final : public CasStore {
   }
 
   void set_role(Role role) override {
-    role_ = role;
-    spare_connections();
+    use_.set_role(role);
+    on_activity();
   }
 
-  [[nodiscard]] bool is_short_of_connections() const override {
-    return (role_ == Role::waiter && health_.is_nearly_short()) ||
-           (role_ == Role::next_waiter && health_.is_short_of_connections());
-  }
+  [[nodiscard]] bool is_short_of_connections() const override { return use_.must_disconnect(); }
 
   [[nodiscard]] std::string why_waiting() const override {
     const auto connection = newest_.lock();
@@ -228,21 +227,14 @@ class PgStore final : public CasStore {
   void call(PgStatement&& statement, Then then) {
     pool_.call(std::move(statement),
                [this, then = std::move(then)](const Result<PgOutcome>& done) mutable {
-                 spare_connections();
+                 on_activity();
                  then(done);
                });
   }
 
-  void spare_connections() {
-    pool_.limit_connections(is_short_of_connections() ? 1 : kPgConnectionsMax);
-    linger_.reset();
-    if (is_short_of_connections()) {
-      linger_ = loop_->after(kPgLinger, [this] {
-        if (pool_.is_idle()) {
-          pool_.renew_connections();
-        }
-      });
-    } else if (role_ != Role::holder && std::exchange(awaits_room_, false)) {
+  void on_activity() {
+    use_.on_activity();
+    if (!use_.must_disconnect() && !use_.is_holder() && std::exchange(awaits_room_, false)) {
       retry_ = loop_->after({}, [this] { subscribe(); });
     }
   }
@@ -442,12 +434,11 @@ class PgStore final : public CasStore {
   Listener listener_;
   PluginLoop::Timer retry_;
   bool awaits_room_ = false;  // The client listens as soon as it may keep a connection.
-  Role role_ = Role::other;
-  PluginLoop::Timer linger_;
   PgHealth health_;
   std::weak_ptr<PgConnection> newest_;
   Alive alive_;
   CallPool<PgConnection> pool_;
+  PgConnectionUse use_{*loop_, pool_, health_};
   PgTable table_;
   PgStandbys standbys_{*loop_, pool_};
 };

@@ -1,0 +1,97 @@
+# How many connections a program keeps. The user guarded may have 20, so its server is nearly full above 15.
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster.bash
+load ../../lib/json.bash
+load ../../lib/holders.bash
+load ../../lib/postgresql.bash
+
+setup_file() { postgresql_setup_file; }
+teardown_file() { postgresql_teardown_file; }
+
+setup() {
+  postgresql_setup
+  commands_setup "$URL"
+  dex-lock run job -- true
+  sql -c 'SET client_min_messages = warning' -c 'DROP ROLE IF EXISTS guarded' \
+    -c "CREATE ROLE guarded LOGIN PASSWORD 'secret' CONNECTION LIMIT 20" -c 'GRANT ALL ON dex_lock TO guarded'
+  export PYTHONPATH=$BATS_TEST_DIRNAME/../../../bindings/python PYTHONDONTWRITEBYTECODE=1 PGPASSWORD=secret
+  GUARDED=${URL/app@/guarded@}
+}
+
+teardown() {
+  [ -n "${PLACE-}" ] || return 0
+  cluster_teardown
+}
+
+sql() {
+  postgresql sql "$SERVER" "$@"
+}
+
+sessions_of() { # NAME
+  sql -c "SELECT pid FROM pg_stat_activity WHERE application_name = '$1' ORDER BY pid"
+}
+
+has_sessions() { # NAME TEST COUNT
+  test "$(sessions_of "$1" | wc -l)" "$2" "$3"
+}
+
+# The worker serves bursts while NAME.busy exists, and prints a line after each. It exits if one fails.
+start_worker() { # NAME
+  touch "$1.busy"
+  PGAPPNAME=$1 beside "$1" python3 -c 'import asyncio, dexlock, os, sys
+locks, name = dexlock.Client(sys.argv[1]), sys.argv[2]
+async def request(user):
+    async with locks.async_lock("%s:%d" % (name, user), timeout=200, wait=60):
+        pass
+async def main():
+    while True:
+        if os.path.exists(name + ".busy"):
+            await asyncio.gather(*map(request, range(16)))
+            print("served", flush=True)
+        await asyncio.sleep(0.1)
+asyncio.run(main())' "$GUARDED" "$1"
+  eventually grep -q served "$1.out"
+}
+
+serves_again() { # NAME
+  : >"$1.out"
+  touch "$1.busy"
+  eventually grep -q served "$1.out"
+}
+
+fill_server() {
+  local number
+  for number in {1..14}; do
+    PGAPPNAME=application beside "application$number" psql -X "$GUARDED" -c 'SELECT pg_sleep(600)'
+  done
+  eventually has_sessions application -eq 14
+}
+
+@test "an idle worker keeps one connection, which outlives its password" {
+  start_worker worker
+  eventually has_sessions worker -gt 1
+  rm worker.busy
+  sql -c "ALTER ROLE guarded VALID UNTIL '2000-01-01'"
+  eventually has_sessions worker -eq 1
+  serves_again worker
+}
+
+@test "when the server fills up, an idle worker disconnects, and a holder and an observer do not" {
+  local before
+  DEXLOCK_SERVERS=$GUARDED PGAPPNAME=staying start_holder holder --timeout 200 job
+  PGAPPNAME=staying beside observer python3 -c 'import dexlock, sys
+for leader in dexlock.Client(sys.argv[1]).observe("job"):
+    pass' "$GUARDED"
+  eventually has_sessions staying -eq 2
+  before=$(sessions_of staying)
+  start_worker worker
+  rm worker.busy
+  fill_server
+  eventually has_sessions worker -eq 0
+  serves_again worker
+  for _ in {1..10}; do has_sessions worker -le 1; done
+  rm worker.busy
+  eventually has_sessions worker -eq 0
+  [ "$(sessions_of staying)" = "$before" ]
+  end_holder holder
+}
