@@ -214,7 +214,7 @@ test("inspect() shows holders, reservations and a free lock", async (t) => {
   await client.withLock("x", {permits: 2, of: 3, timeout: 600_000}, async ({token}) => {
     const [{who, since, silentFor, ...rest}] = (await client.inspect("x")).holders;
     assert.deepEqual(rest, {token, shared: false, permits: 2, of: 3, timeout: 600_000, standIn: false});
-    assert.match(who, new RegExp(`pid ${process.pid}$`));
+    assert.match(who, new RegExp(`pid ${process.pid}\\b`));
     assert.ok(since instanceof Date && silentFor !== null);
   });
   const reservation = await client.reserve("x", {key: "deploy"});

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/admin/lock_inspection.hpp"
 #include "client/api/async_calls.hpp"
+#include "client/api/lock_inspection.hpp"
 #include "client/api/shared_source.hpp"
 #include "protocol/record/lock_name.hpp"
 

@@ -88,9 +88,12 @@ void PendingReleases::clear() {
 }
 
 // Servers that refuse this client or have lost their stores will not accept the release either.
+// A store that has no room for the lock's name has granted nothing.
 bool PendingReleases::is_useless(const Entry& entry) const {
   const std::string& name = entry.release.driver->name();
+  const auto permanent = permanent_error(cluster_, name);
   return !explain_replaced_store(cluster_).empty() || cluster_.discovery().has_lost_majority() ||
+         (permanent && permanent->code == Errc::store_full) ||
          (is_quorum_hopeless(cluster_, name, SteadyTime::min()) &&
           must_correct(explain_no_quorum(cluster_, name).code));
 }

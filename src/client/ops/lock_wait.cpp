@@ -108,12 +108,15 @@ bool LockWait::refuses_servers() {
   return true;
 }
 
-// Released commands treat both errors as an outage, so they keep that exit status. They also keep
-// waiting for an operator to repair a damaged lock, and print the reason meanwhile.
+// Released commands treat these errors as an outage, so they keep that exit status. Unless the
+// store is full, they also keep waiting for an operator, and print the reason meanwhile.
 bool LockWait::refuses_permanent_error() {
   auto error = request_.has_driver() ? permanent_error(cluster_, request_.name()) : std::nullopt;
+  if (cluster_.servers().capabilities(0).hides_group && cluster_.discovery().has_lost_majority()) {
+    error = Error{Errc::bad_config, cluster_.servers().assembly().lost_majority()};
+  }
   const bool is_command = !request_.engine.serves_application();
-  if (!error || (is_command && error->code == Errc::store_damaged)) {
+  if (!error || (is_command && error->code != Errc::store_full)) {
     return false;
   }
   refuse({is_command ? Errc::no_quorum : error->code, std::move(error->text)});
@@ -246,6 +249,8 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
   obstacle_.reset();
   if (is_held_by_stand_in(busy.record)) {
     note_obstacle(Obstacle::stand_in, why);
+  } else if (busy.record.is_free() && busy.record.gate.state != GateState::open) {
+    note_obstacle(Obstacle::closed_lock, why);
   }
   if (keeps_waiting) {
     const auto& reserved = busy.record.reservations;

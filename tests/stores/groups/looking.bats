@@ -65,6 +65,11 @@ locks() {
   up a b c
   before=$(memberships a b c copy && locks)
   look_with_all
+  # Any other call of a library would retire the former members that its list names.
+  DEXLOCK_SERVERS=$(addresses copy b c) PYTHONPATH=$BATS_TEST_DIRNAME/../../../bindings/python on_new_host python3 -B -c '
+import contextlib, dexlock
+with contextlib.suppress(dexlock.Error):
+    dexlock.inspect("job")'
   diff <(echo "$before") <(memberships a b c copy && locks)
 }
 

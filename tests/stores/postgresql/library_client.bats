@@ -11,8 +11,8 @@ teardown_file() { postgresql_teardown_file; }
 setup() {
   postgresql_setup
   commands_setup "$URL"
-  sql -c 'SET client_min_messages = warning' -c 'DROP OWNED BY app CASCADE' -c 'GRANT ALL ON DATABASE app TO app' \
-    -c 'CREATE SCHEMA public AUTHORIZATION app'
+  sql -c 'SET client_min_messages = warning' -c 'ALTER ROLE app LOGIN' -c 'DROP OWNED BY app CASCADE' \
+    -c 'GRANT ALL ON DATABASE app TO app' -c 'CREATE SCHEMA public AUTHORIZATION app'
   BINDINGS=$BATS_TEST_DIRNAME/../../../bindings
   export PYTHONPATH=$BINDINGS/python PYTHONDONTWRITEBYTECODE=1
 }
@@ -43,7 +43,7 @@ with dexlock.Client(sys.argv[1], lock_schema=sys.argv[2]).lock("job", timeout=40
   [ "${lines[-1]}" = 2 ]
   [ "$(schemas_with_table)" = locks ]
   sql -c 'DROP TABLE locks.dex_lock'
-  DEXLOCK_SERVERS=$URL?lock_schema=locks run -125 dex-lock run --try job -- true
+  DEXLOCK_SERVERS="$URL?lock_schema=locks" run -125 dex-lock run --try job -- true
   [[ $output == *"is now empty or was reset"* ]]
 }
 
@@ -141,4 +141,36 @@ asyncio.run(main())' "$URL"
   grep 'lock a: .*for up to' waiter.err
   run -0 python3 -c 'import dexlock; holder, = dexlock.inspect("a").holders; print(holder.stand_in, holder.silent_for)'
   [ "$output" = "True None" ]
+}
+
+@test "the wait for a frozen lock is logged, but not the wait for a holder" {
+  start_holder holder --timeout 4m a
+  dex-lock freeze b
+  start_waiter
+  eventually has_waiters a 1
+  dex-lock unfreeze b
+  end_holder holder
+  ends_with 0 waiter
+  [[ $(grep 'still waiting' waiter.err) == *"for lock b: "* && $(grep -c 'still waiting' waiter.err) -eq 1 ]]
+}
+
+@test "a refused login is logged, and a waiter retries it" {
+  start_holder holder --timeout 4m a
+  beside waiter python3 -c 'import dexlock; dexlock.Lock("a").acquire()'
+  eventually has_waiters a 1
+  sql -o /dev/null -c 'ALTER ROLE app NOLOGIN' -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'"
+  eventually grep 'still waiting for lock a: ' waiter.err
+  sql -c 'ALTER ROLE app LOGIN'
+  touch holder.end
+  ends_with 0 waiter
+}
+
+@test "a reset ends the unlimited wait of a client that was already connected" {
+  run -1 within "$PATIENCE" python3 -c '
+import dexlock, subprocess, sys
+with dexlock.Lock("a"):
+    pass
+subprocess.run([sys.argv[1], "sql", sys.argv[2], "-c", "DROP TABLE dex_lock"], check=True)
+dexlock.Lock("a").acquire()' "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
+  [[ ${lines[-1]} == "dexlock._errors.Error: "*"is now empty or was reset"* ]]
 }

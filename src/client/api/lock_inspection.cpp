@@ -1,4 +1,4 @@
-#include "client/admin/lock_inspection.hpp"
+#include "client/api/lock_inspection.hpp"
 
 #include <algorithm>
 #include <map>
