@@ -18,7 +18,7 @@ export interface ClientOptions {
   /**
    * The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get the same locks as with
    * `?lock_schema=NAME` in the URL, and all clients must use the same schema. Requests are rejected if the store is not
-   * PostgreSQL, if the URL names another schema, or if they would create a second table while the search path has one.
+   * PostgreSQL, if the URL names another schema, or while the search path leads to a lock table in another schema.
    */
   lockSchema?: string;
   /** Variables for this client only, such as PGPASSFILE, AWS_PROFILE or KUBECONFIG. */

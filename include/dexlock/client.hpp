@@ -81,7 +81,7 @@ struct ClientOptions {
 struct ExtraClientOptions {
   // The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
   // the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
-  // Requests fail with bad_config instead of creating a second table if the search path has one.
+  // Requests fail with bad_config while the search path leads to a lock table in another schema.
   ClientOptions::Text lock_schema{};
   // The group that the servers must belong to, by the ID that `dex-lock doctor` prints. Requests
   // fail with bad_config if the servers are empty or belong to another group.

@@ -39,8 +39,8 @@ class Client(Calls):
         group        The ID of the group that the servers must belong to, as `dex-lock doctor` prints it.
         lock_schema  The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
                      the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
-                     Requests raise Error if the store is not PostgreSQL, if the URL names another schema, or if they
-                     would create a second table while the search path has one.
+                     Requests raise Error if the store is not PostgreSQL, if the URL names another schema, or while the
+                     search path leads to a lock table in another schema.
         """
         self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env, group, lock_schema))
 

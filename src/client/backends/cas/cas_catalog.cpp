@@ -17,6 +17,8 @@ static_assert(kRootTrusted + kLeaseWriteMargin < kCachedRootsExpire);
 constexpr std::chrono::seconds kCasRetryLimit{4};
 constexpr int kSomeCasCalls = 10;
 
+constexpr std::string_view kTooManyLockNames = "it has too many lock names; ";
+
 std::unexpected<Error> foreign_key(std::string_view key) {
   return fail(Errc::store_damaged,
               "its key " + std::string(key) +
@@ -38,7 +40,7 @@ std::string registry_remedy(bool can_upgrade) {
 }
 
 Error full_registry_error(bool can_upgrade) {
-  return {Errc::store_full, "it has too many lock names; " + registry_remedy(can_upgrade)};
+  return {Errc::store_full, std::string(kTooManyLockNames) + registry_remedy(can_upgrade)};
 }
 
 Error lagging_standby_error() {
@@ -48,7 +50,7 @@ Error lagging_standby_error() {
 }
 
 bool is_full_registry(const Error& error) {
-  return error.code == Errc::store_full && error.text.starts_with("it has too many lock names");
+  return error.code == Errc::store_full && error.text.starts_with(kTooManyLockNames);
 }
 
 SteadyTime CasCatalog::some_calls_ago() const {

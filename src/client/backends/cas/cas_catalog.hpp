@@ -27,7 +27,7 @@ inline constexpr std::chrono::seconds kCachedRootsExpire{15};
 [[nodiscard]] Error full_registry_error(bool can_upgrade);
 [[nodiscard]] std::string registry_remedy(bool can_upgrade);
 [[nodiscard]] Error lagging_standby_error();
-// A full disk has the same code as full_registry_error(), so this is the one place that reads its text.
+// A full disk has the same code as full_registry_error(), so this function has to read the text.
 [[nodiscard]] bool is_full_registry(const Error& error);
 
 class CasCatalog {
