@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/engine/name_pattern.hpp"
+#include "os/name_pattern.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,4 +1,4 @@
-// Reads all locks from the servers that vote, a batch at a time. It takes the states from a server's
+// Reads all locks from the servers that vote, a batch at a time. It takes the states from their
 // pages where it can, and otherwise reads each lock. Only one page for each server and one batch of
 // records are in memory at once, but a server that cannot list in order sends all names together.
 //

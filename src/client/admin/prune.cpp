@@ -20,7 +20,7 @@
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/record_alignment.hpp"
 #include "client/admin/sealed_cleanup.hpp"
-#include "client/engine/name_pattern.hpp"
+#include "os/name_pattern.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {

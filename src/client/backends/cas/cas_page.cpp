@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/backends/cas/rules/recovery.hpp"
-#include "client/engine/name_pattern.hpp"
+#include "os/name_pattern.hpp"
 #include "protocol/record/lock_name.hpp"
 
 namespace dexlock {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/backends/etcd/rules/etcd_sight.hpp"
-#include "client/engine/name_pattern.hpp"
+#include "os/name_pattern.hpp"
 #include "protocol/record/lock_name.hpp"
 
 namespace dexlock {

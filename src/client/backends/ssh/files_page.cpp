@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
-#include "client/engine/name_pattern.hpp"
+#include "os/name_pattern.hpp"
 
 namespace dexlock {
 namespace {

@@ -57,8 +57,8 @@ class ShellAcceptor {
   // Takes the result of an L that was sent in front of the current request's first line.
   void on_tickets(std::string_view result);
 
-  // Returns what a read shows of a lock with this pointer and no tickets. `content` is `NAME VALUE`.
-  // Returns nothing if the read would fail.
+  // Returns what a read shows of a lock with this pointer and no tickets. Returns nothing if the
+  // read would fail. `content` is `NAME VALUE`.
   [[nodiscard]] std::optional<State> listed_state(std::string_view pointer,
                                                   std::string_view content);
 
