@@ -47,7 +47,7 @@ load ../lib/looking.bash
   next_token jobs/free
   next_token Frozen
   dex-lock freeze Frozen --note 'disk swap'
-  start_holder holder --timeout 10m jobs/held
+  start_holder holder --timeout 200 jobs/held
   if ! lacks queue; then
     on_host waiter beside waiter dex-lock run jobs/held -- true
     eventually has_waiters jobs/held 1
