@@ -31,8 +31,8 @@ REGISTER = {
     "released": "DELETE FROM dex_lock WHERE key LIKE 'registry/_'; INSERT INTO dex_lock SELECT 'registry/' || "
                 "left(digest, 1), 1, 'dex-lock-registry-1 1 1 0 ' || count(*) || ' ' || "
                 f"string_agg({ENTRY}, ' ') FROM {DIGESTS} GROUP BY left(digest, 1)",
-    "upgraded": "INSERT INTO dex_lock SELECT 'entry/' || substr(key, 6), 1, 'dex-lock-registry-1 1 1 0 1 ' || "
-                f"{ENTRY} FROM {DIGESTS} ON CONFLICT DO NOTHING",
+    "upgraded": "INSERT INTO dex_lock SELECT 'entry/' || encode(substr(key, 6)::bytea, 'hex'), 1, "
+                f"'dex-lock-registry-1 1 1 0 1 ' || {ENTRY} FROM {DIGESTS} ON CONFLICT DO NOTHING",
 }
 
 

@@ -1,6 +1,6 @@
 #include "sim/users/upgrader.hpp"
 
-#include "client/admin/admin.hpp"
+#include "client/admin/table_upgrade.hpp"
 
 namespace dexlock::sim {
 

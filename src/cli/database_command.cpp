@@ -54,12 +54,17 @@ int run_table_upgrade(bool yes) {
       return static_cast<int>(ExitStatus::usage);
     }
   }
-  const auto has_changed = upgrade_database();
-  if (!has_changed) {
-    return failed_by(has_changed.error());
+  const auto done = upgrade_database();
+  if (!done) {
+    return failed_by(done.error());
   }
-  return print(*has_changed ? "the table is upgraded, and now takes any number of lock names\n"
-                            : "the table was upgraded already\n");
+  if (done->is_unused) {
+    complain(
+        "no client has used this table yet; check that your clients use the same URL and "
+        "lock_schema");
+  }
+  return print(done->has_changed ? "the table is upgraded, and now takes any number of lock names\n"
+                                 : "the table was upgraded already\n");
 }
 
 }  // namespace

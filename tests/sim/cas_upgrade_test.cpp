@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/admin/admin.hpp"
+#include "client/admin/table_upgrade.hpp"
 #include "client/backends/cas/rules/stored_lock.hpp"
 #include "scripted.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
@@ -45,7 +46,8 @@ class CasUpgrade : public Scripted {
   }
   Result<bool> upgrade() {
     Host& admin = host();
-    return upgrade_table(start_process(admin), admin.context());
+    return upgrade_table(start_process(admin), admin.context())
+        .transform([](const TableUpgrade& done) { return done.has_changed; });
   }
   std::size_t prune() {
     Host& admin = host();
@@ -74,7 +76,7 @@ class CasUpgrade : public Scripted {
 };
 
 TEST_F(CasUpgrade, KeepsTheTokensAndLeavesTheShardsAloneAfterward) {
-  EXPECT_FALSE(has_key("entry/a"));
+  EXPECT_FALSE(has_key("entry/61"));
   const Nanoseconds began = sim.now();
   ASSERT_EQ(upgrade(), true);
   EXPECT_GE(sim.now() - began, 15s);
@@ -219,7 +221,7 @@ class CasPrune : public CasUpgrade, public testing::WithParamInterface<bool> {
 
 TEST_P(CasPrune, LeavesNoKeyAndKeepsTheTokensIncreasing) {
   EXPECT_EQ(prune(), 1U);
-  EXPECT_FALSE(has_key("lock/a") || has_key("entry/a"));
+  EXPECT_FALSE(has_key("lock/a") || has_key("entry/61"));
   const Nanoseconds began = sim.now();
   EXPECT_GT(next_token("a"), 1U);
   EXPECT_LT(sim.now() - began, 3s);

@@ -50,8 +50,6 @@ namespace dexlock {
 [[nodiscard]] Result<void> check_failover_settings(const Config& config);
 [[nodiscard]] Result<void> change_failover_settings(Runtime& runtime, const ClientContext& context,
                                                     const FailoverSettings& settings);
-// Returns false if the table was upgraded already.
-[[nodiscard]] Result<bool> upgrade_table(Runtime& runtime, const ClientContext& context);
 
 // These ignore the directories that `options` names.
 void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientContext& target,

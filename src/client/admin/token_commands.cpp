@@ -9,6 +9,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/external_store.hpp"
 #include "client/admin/member_change.hpp"
+#include "client/admin/table_upgrade.hpp"
 #include "client/config/named_group.hpp"
 #include "protocol/wire/where.hpp"
 
@@ -143,10 +144,13 @@ Result<void> change_root_key(Runtime& runtime, const Config& config, const Serve
   return {};
 }
 
-Result<void> change_table(Runtime& runtime, const ClientContext& context, bool needs_group,
+// Returns true if the table has a group.
+Result<bool> change_table(Runtime& runtime, const ClientContext& context, bool needs_group,
                           const std::function<AdminResult<void>(ExternalAdmin&)>& change) {
   TRY(check_failover_settings(context.config));
+  bool has_group = false;
   const auto check = [&](const ServerIdentity& found) -> Result<void> {
+    has_group = found.active.has_value();
     if (found.has_lost_root) {
       return fail(Errc::bad_config,
                   "the table has locks, but its root key was lost or replaced; run dex-lock doctor "
@@ -163,8 +167,9 @@ Result<void> change_table(Runtime& runtime, const ClientContext& context, bool n
     }
     return {};
   };
-  return change_root_key(runtime, context.config, {.must_exist = context.config.group.has_value()},
-                         check, change);
+  TRY(change_root_key(runtime, context.config, {.must_exist = context.config.group.has_value()},
+                      check, change));
+  return has_group;
 }
 
 }  // namespace
@@ -203,17 +208,19 @@ Result<void> check_failover_settings(const Config& config) {
 
 Result<void> change_failover_settings(Runtime& runtime, const ClientContext& context,
                                       const FailoverSettings& settings) {
-  return change_table(runtime, context, settings.lossless == false,
-                      [&](ExternalAdmin& admin) { return admin.change_settings(settings); });
+  TRY(change_table(runtime, context, settings.lossless == false,
+                   [&](ExternalAdmin& admin) { return admin.change_settings(settings); }));
+  return {};
 }
 
-Result<bool> upgrade_table(Runtime& runtime, const ClientContext& context) {
+Result<TableUpgrade> upgrade_table(Runtime& runtime, const ClientContext& context) {
   bool has_changed = false;
-  TRY(change_table(runtime, context, false, [&](ExternalAdmin& admin) -> AdminResult<void> {
+  const auto upgrade = [&has_changed](ExternalAdmin& admin) -> AdminResult<void> {
     TRY_ASSIGN(has_changed, admin.upgrade());
     return {};
-  }));
-  return has_changed;
+  };
+  TRY_ASSIGN(const bool has_group, change_table(runtime, context, false, upgrade));
+  return TableUpgrade{.has_changed = has_changed, .is_unused = !has_group};
 }
 
 Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {

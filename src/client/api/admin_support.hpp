@@ -4,6 +4,7 @@
 // Threads: any. These calls read the configuration. Only the last two contact servers.
 #pragma once
 
+#include "client/admin/table_upgrade.hpp"
 #include "client/backends/capabilities.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/reconfigure.hpp"
@@ -21,7 +22,7 @@ struct MigrationOptions;
 // Returns the plan for `reconfigure --dry-run`. It leaves an interrupted change unfinished.
 [[nodiscard]] Result<ReconfigurationPlan> preview_reconfiguration(
     const ReconfigurationOptions& options);
-// Implements `dex-lock database --upgrade`. Returns false if the table was upgraded already.
-[[nodiscard]] Result<bool> upgrade_database();
+// Implements `dex-lock database --upgrade`.
+[[nodiscard]] Result<TableUpgrade> upgrade_database();
 
 }  // namespace dexlock

@@ -121,7 +121,7 @@ Result<void> change_database(const DatabaseSettings& settings) {
                                   {settings.lossless_failover, settings.failover_wait});
 }
 
-Result<bool> upgrade_database() {
+Result<TableUpgrade> upgrade_database() {
   TRY_ASSIGN(const auto context, ClientContext::load());
   SystemRuntime runtime;
   return upgrade_table(runtime, context);

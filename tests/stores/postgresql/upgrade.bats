@@ -73,8 +73,8 @@ count_statements() { # COMMAND...
   dex-lock check --all --warnings --patience 60
   [[ $(dex-lock doctor --clock-time 0) == *'the table is upgraded'* ]]
   [ "$(dex-lock database --upgrade --yes)" = 'the table was upgraded already' ]
-  sql "DELETE FROM dex_lock WHERE key = 'entry/new'"
-  [[ $(dex-lock doctor --clock-time 0) == *'the row entry/new is missing'* ]]
+  sql "DELETE FROM dex_lock WHERE key = 'entry/6e6577'"
+  [[ $(dex-lock doctor --clock-time 0) == *'the row entry/6e6577 is missing'* ]]
 }
 
 @test "an upgrade is refused while a lock is held, and one that was killed can be repeated" {
@@ -96,6 +96,21 @@ count_statements() { # COMMAND...
   [ "$(next_token user:2999)" = 2 ]
 }
 
+@test "an upgrade of a missing table warns, and does not make restored guess the tokens" {
+  dex-lock run job -- true
+  sql 'DROP TABLE dex_lock'
+  run -0 on_new_host dex-lock database --upgrade --yes
+  [[ $output == *'no client has used this table yet'* ]]
+  run ! dex-lock restored --yes
+  [[ $output == *'pass --above'* ]]
+}
+
+@test "a renewed reservation counts as a holder" {
+  dex-lock reserve --as pipeline --renewed --for 10m job
+  run -1 dex-lock database --upgrade --yes
+  [[ $output == *'the lock job is held'* ]]
+}
+
 check_prune() {
   local statements
   sql 'GRANT SET ON PARAMETER log_statement, log_parameter_max_length TO app'
@@ -103,7 +118,7 @@ check_prune() {
   grep -q 'removed 2500 locks' output
   [ "$statements" -gt 0 ]
   [ "$statements" -le 100 ]
-  [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE '%user:%'")" = 0 ]
+  [ "$(sql "SELECT count(*) FROM dex_lock WHERE key ~ '^(lock|entry)/'")" = 0 ]
   [ "$(next_token --try user:7)" -gt 1001 ]
 }
 

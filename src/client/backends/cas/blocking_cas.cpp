@@ -42,11 +42,12 @@ void call_for_each(CasStore& store, Single single, const std::vector<Item>& item
   }
 }
 
-// Returns the names in the keys of a page that have this prefix.
+// Returns what follows the prefix in each key. It skips a lock whose name is invalid.
 std::vector<std::string> names_on_page(const CasStore::Page& page, std::string_view prefix) {
   std::vector<std::string> names;
   for (const std::string& key : page.keys) {
-    if (key.starts_with(prefix) && LockName::parse(key.substr(prefix.size()))) {
+    if (key.starts_with(prefix) &&
+        (prefix != kCasLockPrefix || LockName::parse(key.substr(prefix.size())))) {
       names.push_back(key.substr(prefix.size()));
     }
   }

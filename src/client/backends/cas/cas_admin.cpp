@@ -284,7 +284,9 @@ class CasAdmin final : public ExternalAdmin {
         found.longest = std::max(found.longest, bounds.longest);
       }
     };
+    bool knows_tokens = false;  // An upgrade also creates shards that have never had a lock.
     const auto note_shard = [&](const RegistryShard& shard) {
+      knows_tokens = knows_tokens || shard.floor > 0 || !shard.entries.empty();
       found.generation = std::max(found.generation, shard.generation);
       found.upgrade = shard.is_closed ? std::string(kUpgradeDecided) : found.upgrade;
       for (const auto& entry : shard.entries) {
@@ -303,7 +305,7 @@ class CasAdmin final : public ExternalAdmin {
       found.generation = std::max(found.generation, lock.generation);
       found.epoch = std::max(found.epoch, Epoch{lock.durable.promised.epoch});
     }));
-    if (shards.empty() && !root().active && !group.empty() && above.value == 0) {
+    if (!knows_tokens && !root().active && !group.empty() && above.value == 0) {
       return fail(Errc::not_permitted,
                   std::string(place_.wording.no_registry) +
                       ", so its tokens are unknown; pass --above with the highest token that may "
@@ -377,7 +379,8 @@ class CasAdmin final : public ExternalAdmin {
       const RegistryPlace at = registry_place_of_lock(name);
       const RegistryShard& shard = shards[at.key];
       return shard.entries.contains(at.entry) ||
-             (shard.is_closed && std::ranges::binary_search(own, name));
+             (shard.is_closed &&
+              std::ranges::binary_search(own, at.own_key.substr(kCasEntryPrefix.size())));
     });
     return names;
   }

@@ -307,7 +307,10 @@ void CasLock::resolve(const std::string& version) {
     const RegistryShard& content = (*shard)->content;
     known_ = {version, lock_without_key(root_, content, registry_.entry), false};
     if (!content.entries.contains(registry_.entry)) {
-      shard_ = **shard;
+      // The version of an own key does not cover the floor, which a stand-in's token may depend on.
+      if (root_.settled || (*shard)->key == registry_.key) {
+        shard_ = **shard;
+      }
       evaluate_unregistered();
       return;
     }

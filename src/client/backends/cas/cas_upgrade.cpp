@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -15,7 +17,8 @@ constexpr std::chrono::seconds kHoldSearchPause{1};
 // A holder counts as dead once it has been silent for its span and this margin for wall clocks.
 constexpr std::chrono::minutes kDeadHolderMargin{1};
 
-using HoldSet = std::set<std::pair<std::string, FencingToken>>;
+// Each hold has the name of its lock, and its token or the key of its renewed reservation.
+using HoldSet = std::set<std::pair<std::string, std::string>>;
 
 std::unexpected<Error> upgrade_interrupted() {
   return fail(Errc::store_busy,
@@ -30,11 +33,17 @@ Result<HoldSet> find_live_holds(BlockingCas& store) {
     if (!lock) {
       return;
     }
-    const auto silence = store.runtime().wall_now().time_since_epoch() - lock->active_at;
+    const auto now = store.runtime().wall_now();
+    const auto silence = now.time_since_epoch() - lock->active_at;
     for (const Holder& holder : lock->durable.value->holders) {
       if (holder.client.text != kStandInClient &&
           silence < span_of(holder.terms) + kDeadHolderMargin) {
-        holds.emplace(name, holder.token);
+        holds.emplace(name, std::to_string(holder.token.value));
+      }
+    }
+    for (const Reservation& reservation : lock->durable.value->reservations) {
+      if (reservation.renewal && !reservation.is_overdue(unix_time_of(now - kDeadHolderMargin))) {
+        holds.emplace(name, reservation.key);
       }
     }
   }));
@@ -52,7 +61,8 @@ Result<void> check_no_hold_lasts(BlockingCas& store, SteadyTime until) {
       return fail(Errc::store_busy,
                   "the table was not upgraded, because the lock " + found->first +
                       " is held, and a holder before version 0.8.0 could not renew afterward; stop "
-                      "the holders that dex-lock list shows, then run the command again");
+                      "the holders that dex-lock list shows, or take the lock once if its holder "
+                      "is dead, then run the command again");
     }
     if (is_last || (is_late && holds.empty())) {
       return {};
@@ -107,8 +117,8 @@ class RegistryConversion {
         by_shard[at.key].push_back(std::move(at));
       }
     }
-    for (const auto& [key, places] : by_shard) {
-      TRY(move_entries(shards_.at(key), places));
+    for (auto& [key, places] : by_shard) {
+      TRY(move_entries(key, std::move(places)));
     }
     return has_written_;
   }
@@ -137,9 +147,13 @@ class RegistryConversion {
   }
 
   // An entry leaves the shard only after a read has shown it, or a later one, under its own key.
-  // If that never happens, the entry stays in force where it is.
-  Result<void> move_entries(const CasCatalog::Shard& shard,
-                            const std::vector<RegistryPlace>& places) {
+  // Otherwise it stays in force where it is. A copy can revive an entry that prune has just
+  // removed, so this reads the shard again, and copies no moved mark.
+  Result<void> move_entries(const std::string& key, std::vector<RegistryPlace> places) {
+    TRY_ASSIGN(const auto shard, read(key));
+    std::erase_if(places, [&content = shard.content](const RegistryPlace& at) {
+      return !content.entries.contains(at.entry) || moved_gate(content, at.entry);
+    });
     TRY_ASSIGN(const auto before, read_own_keys(shard.content, places));
     TRY(store_.write_all(before.creations));
     TRY_ASSIGN(const auto after, read_own_keys(shard.content, places));

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "base/fields.hpp"
+#include "base/text.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "protocol/record/ids.hpp"
 
@@ -34,7 +35,8 @@ RegistryPlace registry_place(std::string_view digest) {
 
 RegistryPlace registry_place_of_lock(const std::string& name) {
   RegistryPlace place = registry_place(sha256_hex(name));
-  place.own_key = std::string(kCasEntryPrefix) + name;
+  // In hexadecimal, the key does not match a pattern with which an operator deletes the lock's row.
+  place.own_key = std::string(kCasEntryPrefix) + hex_text(name);
   return place;
 }
 

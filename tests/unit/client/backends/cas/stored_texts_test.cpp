@@ -141,7 +141,7 @@ TEST(CasShardText, AClosedShardPassesItsFloorAndTheLaterEntryToALocksOwnKey) {
   EXPECT_EQ(own("0"), head + "2001:35000");
   EXPECT_EQ(own("1 0a1b2c3d4e5f6071:1001:9000"), head + "2001:35000");
   EXPECT_EQ(own("1 0a1b2c3d4e5f6071:2002:9000"), head + "2002:9000");
-  EXPECT_EQ(registry_place_of_lock("user:7").own_key, "entry/user:7");
+  EXPECT_EQ(registry_place_of_lock("user:7").own_key, "entry/757365723a37");
 }
 
 TEST(CasShardText, RefusesDamage) {
