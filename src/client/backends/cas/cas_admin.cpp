@@ -366,8 +366,8 @@ class CasAdmin final : public ExternalAdmin {
     return verdict;
   }
 
-  // Returns those of the locks that have no registry entry. An upgrade moves entries from the shards
-  // to their own keys, so the shards are read first.
+  // Returns those of the locks that have no registry entry. An upgrade moves entries from the
+  // shards to their own keys, so the shards are read first.
   Result<LockNames> without_entry(LockNames names) {
     if (names.empty()) {
       return names;

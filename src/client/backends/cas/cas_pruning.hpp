@@ -1,5 +1,5 @@
-// Removes unused locks from a compare-and-swap store, and keeps their tokens increasing. The section
-// "Pruning" of docs/internals/cas.md has the steps and their proof.
+// Removes unused locks from a compare-and-swap store, and keeps their tokens increasing. The
+// section "Pruning" of docs/internals/cas.md has the steps and their proof.
 //
 // Threads: as BlockingCas.
 #pragma once

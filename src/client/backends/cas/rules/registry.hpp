@@ -51,7 +51,7 @@ struct RegistryShard {
 
 // Returns the entry, or zero bounds if there is none.
 [[nodiscard]] LockBounds bounds_in(const RegistryShard& shard, const std::string& entry);
-// Returns the registry of a lock whose shard is closed. That is a shard with just this lock's entry,
+// Returns the registry of a lock whose shard is closed. That is a shard with only its entry,
 // which is stored under `own_key`. `own` is the value of that key, or empty. Both shards must be
 // converted to one generation.
 [[nodiscard]] RegistryShard own_registry(const RegistryShard& closed, RegistryShard own,
