@@ -24,7 +24,7 @@ advice() {
   export PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python PYTHONDONTWRITEBYTECODE=1
   local program='import dexlock, os, sys
 try:
-    with dexlock.Client(config_dir=os.environ["DEXLOCK_CONF"], state_dir="it\x27s | $HOME") as locks:
+    with dexlock.Client(config_dir=os.environ["DEXLOCK_CONF"], state_dir="it\x27s | a; (b)") as locks:
         with locks.lock("job", wait=60) as held:
             print(held.token)
 except dexlock.Error as error:

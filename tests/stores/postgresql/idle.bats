@@ -80,8 +80,13 @@ fill_server() {
   local before
   DEXLOCK_SERVERS=$GUARDED PGAPPNAME=staying start_holder holder --timeout 200 job
   PGAPPNAME=staying beside observer python3 -c 'import dexlock, sys
-for leader in dexlock.Client(sys.argv[1]).observe("job"):
-    pass' "$GUARDED"
+locks = dexlock.Client(sys.argv[1])
+try:
+    locks.lock("job", wait=3).__enter__()  # Having waited once must not cost it its connection.
+except dexlock.Busy:
+    for leader in locks.observe("job"):
+        print("observing", flush=True)' "$GUARDED"
+  eventually grep -q observing observer.out
   eventually has_sessions staying -eq 2
   before=$(sessions_of staying)
   start_worker worker

@@ -51,11 +51,10 @@ class CasClient {
   [[nodiscard]] CasStore::Role role() const {
     using enum CasStore::Role;
     const CasStore::Role waiting = is_far_back ? waiter : next_waiter;
-    return !holds_.empty() ? holder : has_waited ? waiting : other;
+    return !holds_.empty() ? holder : has_waited && !only_observes ? waiting : other;
   }
 
   std::string mailbox;
-  const void* newest_link = nullptr;  // This link has greeted last, and is still open.
   SlowSpell slowness;
   SteadyTime written_at;  // The latest write of any key ended at this time.
   std::chrono::nanoseconds write_took{};
@@ -68,8 +67,9 @@ class CasClient {
     StoredLock lock;
   };
   std::map<std::string, Renewal> slow_renewals;
-  bool has_waited = false;   // The client has sent a ticket.
-  bool is_far_back = false;  // The client is waiting, and is near the front of no queue.
+  bool has_waited = false;     // The client has sent a ticket.
+  bool is_far_back = false;    // The client is waiting, and is near the front of no queue.
+  bool only_observes = false;  // The client is watching a lock, and is waiting for none.
   // This many writes of a grant or a ticket may have taken effect without a check of the safe wait
   // afterward. A write that ends with an error is counted permanently.
   std::size_t unchecked_leases = 0;

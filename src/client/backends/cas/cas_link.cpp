@@ -16,8 +16,6 @@ namespace {
 
 // A new link that is waiting for its credentials does not count as silent for this long.
 constexpr std::chrono::seconds kFirstCasLogin{9};
-// An overdue link checks this often whether it is still of any use.
-constexpr std::chrono::seconds kOverdueCasLinkCheck{10};
 
 // Every handler of the link's owner is posted, so the owner cannot close the link in mid-call.
 class CasLink final : public Link {
@@ -67,8 +65,6 @@ class CasLink final : public Link {
 
   void close() override {
     alive_.forget();
-    overdue_.cancel();
-    client_->newest_link = client_->newest_link == this ? nullptr : client_->newest_link;
     earlier_answers_ = progress();
     store_.reset();
     wait_.reset();
@@ -76,11 +72,6 @@ class CasLink final : public Link {
     place_.reset();
     confirmation_.reset();
     catalog_.reset();
-  }
-
-  bool on_overdue() override {
-    overdue_.set_after(kOverdueCasLinkCheck);
-    return true;
   }
 
   void request(const Where& where, const std::string& name, const Request& request,
@@ -211,16 +202,6 @@ class CasLink final : public Link {
   }
   void go_down(const Error& why) { posted<Error>(handlers_.on_down)(named(why)); }
 
-  // The owner closes an overdue link after a write on its replacement, which may never come.
-  void end_if_replaced() {
-    const bool is_replaced = client_->newest_link != nullptr && client_->newest_link != this;
-    if (store_ && is_replaced && !store_->has_open_calls()) {
-      go_down({Errc::no_quorum, "another connection has replaced this one"});
-    } else if (store_) {
-      overdue_.set_after(kOverdueCasLinkCheck);
-    }
-  }
-
   [[nodiscard]] std::optional<Group> stored_group() const {
     const auto& root = catalog_->root();
     return root && !root->group.empty()
@@ -267,7 +248,6 @@ class CasLink final : public Link {
   void greet(bool has_lost_root) {
     const CasRoot root = catalog_->root().value_or(CasRoot{});
     place_->epoch = root.epoch;
-    client_->newest_link = this;
     posted<LinkGreeting>(handlers_.on_greeting)(
         {.identity = {.incarnation = root.incarnation,
                       .proposed = stored_group(),
@@ -339,7 +319,6 @@ class CasLink final : public Link {
   std::optional<CasLocks> locks_;
   std::optional<FailoverWait> wait_;
   std::uint64_t earlier_answers_ = 0;
-  Timer overdue_{runtime_, [this] { end_if_replaced(); }};
   Alive alive_;
 };
 

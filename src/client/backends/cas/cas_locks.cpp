@@ -48,6 +48,15 @@ CasLocks::Entry& CasLocks::entry_of(const std::string& name) {
 }
 
 void CasLocks::ask(const std::string& name, Request request, Link::ReplyHandler handler) {
+  if (const auto* post = std::get_if<Post>(&request)) {
+    if (post->remove) {
+      waiters_.erase(post->ticket.claim.client);
+    } else if (const auto& watchers = entry_of(name).watchers;
+               watchers.contains(post->ticket.claim.client)) {
+      waiters_.insert(post->ticket.claim.client);
+    }
+    update_role();
+  }
   entry_of(name).lock.ask(std::move(request), std::move(handler));
 }
 
@@ -78,6 +87,7 @@ void CasLocks::watch(const std::string& name, const ClientId& client, Link::Answ
 }
 
 void CasLocks::unwatch(const std::string& name, const ClientId& client) {
+  waiters_.erase(client);
   if (const auto found = entries_.find(name); found != entries_.end()) {
     found->second->watchers.erase(client);
     if (found->second->watchers.empty()) {
@@ -125,6 +135,11 @@ void CasLocks::note_position(const Entry& entry, std::optional<bool> is_near_fro
   if (is_near_front) {
     (*is_near_front ? near_front_ : far_back_).insert(&entry);
   }
+  update_role();
+}
+
+void CasLocks::update_role() {
+  place_.client.only_observes = waiters_.empty() && !(near_front_.empty() && far_back_.empty());
   place_.client.is_far_back = near_front_.empty() && !far_back_.empty();
   place_.store.set_role(place_.client.role());
 }
@@ -140,6 +155,9 @@ void CasLocks::on_served(Entry& entry) {
     const bool is_listed = std::ranges::any_of(
         known->durable.value->holders,
         [&](const Holder& holder) { return entry.watchers.contains(holder.client); });
+    if (first != known->queue.end()) {
+      waiters_.insert(first->ticket.claim.client);
+    }
     note_position(entry, is_listed || first - known->queue.begin() < kNextWaiters);
     if (first != known->queue.end() && !std::exchange(has_asked_to_listen_, true)) {
       listen();

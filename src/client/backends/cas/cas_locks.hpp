@@ -42,6 +42,7 @@ class CasLocks {
   void listen();
   // `is_near_front` is empty if the lock is no longer watched.
   void note_position(const Entry& entry, std::optional<bool> is_near_front);
+  void update_role();
   void on_served(Entry& entry);
   void plan_poll(Entry& entry) const;
   [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(Entry& entry) const;
@@ -50,6 +51,7 @@ class CasLocks {
   std::map<std::string, std::unique_ptr<Entry>, std::less<>> entries_;
   std::set<const Entry*> near_front_;
   std::set<const Entry*> far_back_;
+  std::set<ClientId> waiters_;
   std::size_t entries_max_ = 0;
   bool has_asked_to_listen_ = false;
   bool is_listening_ = false;

@@ -28,10 +28,8 @@ TimedCasStore::TimedCasStore(Runtime& runtime, CasClient& client, std::unique_pt
 
 template <class T>
 CasStore::Handler<T> TimedCasStore::timed(Handler<T> handler) {
-  ++open_calls_;
   return [this, call = watch_.begin(), began = runtime_.steady_now(),
           handler = std::move(handler)](Result<T> result) {
-    --open_calls_;
     watch_.end(call, result || result.error().code != Errc::no_quorum);
     if constexpr (std::is_same_v<T, CasWritten>) {
       if (result) {

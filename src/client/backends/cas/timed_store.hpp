@@ -47,7 +47,6 @@ class TimedCasStore final : public CasStore {
     return adapter_->is_short_of_connections();
   }
 
-  [[nodiscard]] bool has_open_calls() const { return open_calls_ > 0; }
   [[nodiscard]] std::uint64_t answers() const { return watch_.answers(); }
 
  private:
@@ -61,7 +60,6 @@ class TimedCasStore final : public CasStore {
   CasClient& client_;
   const Link::Handlers handlers_;
   CallWatch watch_;
-  std::size_t open_calls_ = 0;
   std::optional<Role> role_;
   const std::unique_ptr<CasStore> adapter_;
 };

@@ -11,7 +11,8 @@ namespace {
 
 // The first six columns are the connections and their limit for the server, the user and the
 // database. The next one may count too many standbys, but never too few. The last one counts the
-// connections of dex-lock. Every user can see all this. The functions are much cheaper in a new session than the views that are built on them.
+// connections of dex-lock. Every user can see all this. The functions are much cheaper in a new
+// session than the views that are built on them.
 constexpr const char* kPgHealthQuery =
     "SELECT count(datid), current_setting('max_connections')::int - "
     "current_setting('superuser_reserved_connections')::int - "
