@@ -176,6 +176,7 @@ restore_snapshot() {
   [ "$status" -eq 121 ]
   run -78 --separate-stderr within 60 get-lock new
   [[ $stderr == *"was restored from a snapshot (it is at revision "*", but was previously at "* ]]
+  [[ $stderr == *"After restoring a snapshot"*"reset on purpose"*"dex-lock init-lock --new-group"* ]]
   [ "${#stderr_lines[@]}" -eq 2 ]
   # What docs/etcd.md says to do then.
   within 60 dex-lock restored --yes --above "$token"

@@ -9,6 +9,7 @@
 #include "base/quoted_text.hpp"
 #include "client/backends/etcd/etcd_library.hpp"
 #include "client/backends/etcd/etcd_link.hpp"
+#include "client/config/data_loss_advice.hpp"
 #include "client/engine/link_setup.hpp"
 #include "net/host_port.hpp"
 #include "os/config_file.hpp"
@@ -107,7 +108,8 @@ class EtcdBackend final : public Backend {
                            .make_service = std::bind_front(make_etcd_service, std::ref(setup.loop)),
                            .looks = setup.use.looks,
                            .must_exist = setup.use.must_exist,
-                           .login = EtcdLogin::slot_in(setup.use.shared)},
+                           .login = EtcdLogin::slot_in(setup.use.shared),
+                           .new_group_command = new_group_command(config)},
                           std::move(setup.handlers));
   }
 };

@@ -306,7 +306,10 @@ class EtcdLink final : public Link {
   void down(const Error& why) { handlers_.on_down(why); }
   void down(const EtcdTrouble& trouble) { down(error_of(trouble, said_of())); }
   [[nodiscard]] EtcdSaid said_of() const {
-    return {.shown = options_.shown, .prefix = options_.prefix, .tls = access_.service.tls};
+    return {.shown = options_.shown,
+            .prefix = options_.prefix,
+            .tls = access_.service.tls,
+            .new_group_command = options_.new_group_command};
   }
 
   // What is in the files; while they are being renewed, so that they may not fit each other, what

@@ -31,6 +31,7 @@ struct EtcdLinkOptions {
   bool looks = false;       // makes no group where there is none
   bool must_exist = false;  // See ServerLinkUse.
   EtcdLogin::Slot login = EtcdLogin::slot_in(nullptr);
+  std::string new_group_command = {};  // Errors recommend this for a cluster that was reset.
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_etcd_link(Runtime& runtime, EtcdLinkOptions options,

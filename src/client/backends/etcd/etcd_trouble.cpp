@@ -24,7 +24,10 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
     case EtcdTrouble::Kind::no_lease:
       return "did not complete the request in time (" + reason + "); try again";
     case EtcdTrouble::Kind::went_back:
-      return "was restored from a snapshot (" + reason + "); " + kEtcdRestoreAdvice;
+      return "was restored from a snapshot (" + reason + "); " + kEtcdRestoreAdvice +
+             "; if it was reset on purpose, as in development or a test, no program still uses its "
+             "locks, and tokens may start again, run this instead: " +
+             of.new_group_command;
     case EtcdTrouble::Kind::stranger:
       return reason + "; correct lock_servers, or if the cluster was rebuilt, " +
              kEtcdRestoreAdvice;

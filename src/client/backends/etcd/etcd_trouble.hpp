@@ -19,6 +19,7 @@ struct EtcdSaid {
   std::string shown;
   std::string prefix;
   bool tls = false;
+  std::string new_group_command = {};
 };
 
 // What etcd says, for a line of ours.
