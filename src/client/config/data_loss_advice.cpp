@@ -50,7 +50,8 @@ std::string address_without_secrets(const ServerEntry& entry) {
 
 // Returns the start of a command line that uses the same locks and saved state as `config`.
 std::string program_for(const Config& config) {
-  if (!config.of_client || !config.servers.front().capabilities.hides_group) {
+  const bool is_external_store = !store_wording(config).data_loss_advice.empty();
+  if (!config.of_client || !is_external_store) {
     return "dex-lock";
   }
   std::string line;
