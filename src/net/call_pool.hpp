@@ -75,9 +75,10 @@ class CallPool {
     ahead_ = slots_.empty() ? ahead_ : 0;
   }
 
-  // Keeps one connection, and those that have a call or are still connecting.
+  // Keeps one connection, and those that have a call or are still connecting. It closes none while
+  // the one to keep has a call, because that call may be stuck.
   void close_spare_connections() {
-    close_spare_if([](const Slot&) { return true; });
+    close_spare_if([](const Slot&, const Slot& kept) { return !kept.job; });
   }
 
   // Closes each connection once its call has ended.
@@ -131,7 +132,7 @@ class CallPool {
   [[nodiscard]] bool may_grow() const { return !limits_.may_grow || limits_.may_grow(); }
 
   // The connection to keep moves to the front, where it gets the next call.
-  void close_spare_if(bool (*is_spare)(const Slot&)) {
+  void close_spare_if(bool (*is_spare)(const Slot& slot, const Slot& kept)) {
     auto kept = std::ranges::find_if(slots_, &Slot::is_ready);
     if (kept == slots_.end()) {
       return;
@@ -143,13 +144,14 @@ class CallPool {
     }
     slots_.splice(slots_.begin(), slots_, kept);
     for (auto slot = std::next(kept); slot != slots_.end();) {
-      slot = slot->is_ready && !slot->job && is_spare(*slot) ? remove(slot) : std::next(slot);
+      slot =
+          slot->is_ready && !slot->job && is_spare(*slot, *kept) ? remove(slot) : std::next(slot);
     }
   }
 
   void sweep_later() {
     sweep_ = loop_.after(kSpareConnectionPeriod, [this] {
-      close_spare_if([](const Slot& slot) { return !slot.was_used; });
+      close_spare_if([](const Slot& slot, const Slot&) { return !slot.was_used; });
       for (Slot& slot : slots_) {
         slot.was_used = slot.job != nullptr;
       }

@@ -45,7 +45,8 @@ class InspectionCalls(Connected):
 
         The result may be outdated when you receive it, so use it for status pages and logs. Only acquiring the lock
         keeps other clients out. The call raises NoMajority if too few servers answer, and Error if the lock is damaged
-        or has moved, or if the store was reset or belongs to another group. It never reports such a lock as free.
+        or has moved, or if the store was reset or belongs to another group. Only a host that has taken a lock
+        there, or a client that names its group, can recognize a reset that precedes its first call.
         """
         return _lock_info(name, call(self._connection.agent(), "inspect", name=name))
 

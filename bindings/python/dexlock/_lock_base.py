@@ -241,12 +241,13 @@ class LockBase(Connected):
 
     def _waits_for_itself(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> bool:
         """Raises Deadlock if the caller would wait for itself indefinitely, or returns True if it may be refused."""
-        if wait is not None or not self._is_held_by(caller, blocks_thread):
+        if wait == 0 or (wait is not None and self._is_exclusive()) or not self._is_held_by(caller, blocks_thread):
             return False
         hold = self._hold
-        if blocks_thread and not self._is_exclusive() and hold is not None and not hold.is_in_block:
-            # Released versions let another thread end this wait, which is a common way to use a semaphore.
-            _arguments.warn(self._second_acquisition("waits until another thread releases it"))
+        # Released versions let another thread end this wait, which is a common way to use a semaphore.
+        may_be_released = blocks_thread and not self._is_exclusive() and hold is not None and not hold.is_in_block
+        if wait is not None or may_be_released:
+            _arguments.warn(self._second_acquisition("waits until another thread or task releases it"))
             return False
         if self._keys["once"] is None and self._keys["waiting_max"] is None:
             raise self._deadlock()

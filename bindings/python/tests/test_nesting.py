@@ -56,6 +56,11 @@ class NestingTest(PlaceTest):
         self.assertIn("a lock object for each acquisition", str(caught[0].message))
         self.assertGreater(semaphore.token, first)
 
+    def test_a_second_acquisition_with_a_time_limit_warns(self):
+        semaphore = dexlock.Lock("x", of=5)
+        with semaphore, self.assertWarnsRegex(RuntimeWarning, "a lock object for each acquisition"):
+            self.assertFalse(semaphore.acquire(timeout=0.1))
+
     def test_a_task_may_wait_for_another_task_but_not_for_itself(self):
         async def main():
             async with dexlock.AsyncLock("x"):

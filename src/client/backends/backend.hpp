@@ -62,6 +62,12 @@ struct ChosenPlace {
   std::string_view advice = {};  // This says how to always get the same place.
 };
 
+// A message may print this address for use in a command.
+struct PublicAddress {
+  std::string text;
+  std::string_view password_variable = {};  // This must supply a password that the text omits.
+};
+
 class Backend {
  public:
   Backend() = default;
@@ -79,6 +85,11 @@ class Backend {
     return {};
   }
   [[nodiscard]] virtual ServerPlace place(const ServerEntry& entry, const Config& config) const = 0;
+  // Returns nothing if the shown address is all that a command needs.
+  [[nodiscard]] virtual std::optional<PublicAddress> public_address(
+      const ServerEntry& /*entry*/) const {
+    return std::nullopt;
+  }
   // Checks what this host needs to reach such a server, for `dex-lock doctor`.
   [[nodiscard]] virtual std::vector<Diagnosis> examine_host() const { return {}; }
   [[nodiscard]] virtual std::unique_ptr<Link> make_link(LinkSetup setup) const = 0;

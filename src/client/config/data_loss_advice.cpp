@@ -1,7 +1,8 @@
 #include "client/config/data_loss_advice.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
 #include <string_view>
 #include <vector>
@@ -9,7 +10,7 @@
 #include "base/hidden_passwords.hpp"
 #include "base/message_lines.hpp"
 #include "base/text.hpp"
-#include "client/config/url_parts.hpp"
+#include "client/backends/backend.hpp"
 #include "protocol/paxos/assembly.hpp"
 
 namespace dexlock {
@@ -23,29 +24,6 @@ std::string shell_assignment(std::string_view name, const std::string& value) {
   const std::string quoted =
       with_each_replaced(with_each_replaced(value, "'", R"('\'')"), "| ", "|'' ");
   return std::string(name) + '=' + (is_plain ? value : "'" + quoted + "'") + ' ';
-}
-
-// The shown address lacks the parameters that a command needs as well, such as sslmode. The advice
-// follows a successful login, so none of these is a part of a password with an unescaped &.
-std::string address_without_secrets(const ServerEntry& entry) {
-  if (!entry.backend->syntax().may_have_password || !entry.address.contains("://")) {
-    return entry.shown;
-  }
-  std::string url = entry.shown.substr(0, entry.shown.find('?'));
-  const UrlParts parts = split_url(entry.address);
-  for (const std::string_view parameter : parts.parameters) {
-    const std::string_view name = parameter.substr(0, parameter.find('='));
-    if (!name.contains("password") && !name.contains("secret") && !name.ends_with("_key") &&
-        !name.contains('%') && !has_secret_setting(parameter)) {
-      append_parameter(url, parameter);
-    }
-  }
-  if (const auto usual = parse_server_entry(entry.shown);
-      usual && usual->max_timeout != entry.max_timeout) {
-    const auto seconds = std::chrono::ceil<std::chrono::seconds>(entry.max_timeout);
-    append_parameter(url, "max_timeout=" + std::to_string(seconds.count()) + "s");
-  }
-  return url;
 }
 
 // Returns the start of a command line that uses the same locks and saved state as `config`.
@@ -69,7 +47,14 @@ std::string program_for(const Config& config) {
     line += shell_assignment("DEXLOCK_CONF", config.source);
   }
   if (!config.list.starts_with('/')) {
-    line += shell_assignment("DEXLOCK_SERVERS", address_without_secrets(config.servers.front()));
+    const ServerEntry& entry = config.servers.front();
+    const PublicAddress address =
+        entry.backend->public_address(entry).value_or(PublicAddress{entry.shown});
+    if (!address.password_variable.empty()) {  // The shell stops with this text if it is unset.
+      line +=
+          fmt::format("{0}=\"${{{0}:?set it to the password first}}\" ", address.password_variable);
+    }
+    line += shell_assignment("DEXLOCK_SERVERS", address.text);
   }
   if (config.group) {
     line += shell_assignment("DEXLOCK_GROUP", config.group->id);

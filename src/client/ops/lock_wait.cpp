@@ -25,8 +25,6 @@ constexpr TimeLimit kLastTryLimit = TimeLimit::at_least(std::chrono::seconds(2))
 constexpr std::chrono::seconds kTrySilenceLimit{2};
 // A server and a client's files do not get their new credentials at the same moment.
 constexpr std::chrono::seconds kRotationTolerated{30};
-// A briefer obstacle, such as a connection that is being replaced, deserves no warning.
-constexpr std::chrono::seconds kWaitWarningDelay{1};
 
 bool is_held_without_heartbeat(const std::optional<State>& state) {
   return state && !record_of(*state).is_free() &&
@@ -108,19 +106,12 @@ bool LockWait::refuses_servers() {
   return true;
 }
 
-// Released commands treat these errors as an outage, so they keep that exit status. Unless the
-// store is full, they also keep waiting for an operator, and print the reason meanwhile.
 bool LockWait::refuses_permanent_error() {
-  auto error = request_.has_driver() ? permanent_error(cluster_, request_.name()) : std::nullopt;
-  if (cluster_.servers().capabilities(0).hides_group && cluster_.discovery().has_lost_majority()) {
-    error = Error{Errc::bad_config, cluster_.servers().assembly().lost_majority()};
+  auto error = permanent_refusal_.find(request_.has_driver() ? &request_.name() : nullptr);
+  if (error) {
+    refuse(*error);
   }
-  const bool is_command = !request_.engine.serves_application();
-  if (!error || (is_command && error->code != Errc::store_full)) {
-    return false;
-  }
-  refuse({is_command ? Errc::no_quorum : error->code, std::move(error->text)});
-  return true;
+  return error.has_value();
 }
 
 void LockWait::note_obstacle(Obstacle obstacle, std::string why) {
@@ -132,9 +123,13 @@ void LockWait::note_obstacle(Obstacle obstacle, std::string why) {
 
 void LockWait::warn_of_obstacle() {
   if (is_pending() && obstacle_ && warned_of_ != obstacle_->first) {
-    warned_of_ = obstacle_->first;
-    request_.engine.wait_warnings().warn(obstacle_->first, request_.name(), obstacle_->second,
-                                         request_.runtime.steady_now());
+    WaitWarnings& warnings = request_.engine.wait_warnings();
+    if (const auto later = warnings.warn(obstacle_->first, request_.name(), obstacle_->second,
+                                         request_.runtime.steady_now())) {
+      warning_timer_.set(*later);
+    } else {
+      warned_of_ = obstacle_->first;
+    }
   }
 }
 

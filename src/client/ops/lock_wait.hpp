@@ -6,6 +6,7 @@
 
 #include "client/ops/lock_request.hpp"
 #include "client/ops/pending_outcome.hpp"
+#include "client/ops/permanent_refusal.hpp"
 
 namespace dexlock {
 
@@ -73,6 +74,7 @@ class LockWait {
   // The request is waiting for this instead of a holder. The string explains it.
   std::optional<std::pair<Obstacle, std::string>> obstacle_;
   std::optional<Obstacle> warned_of_;
+  PermanentRefusal permanent_refusal_{request_.engine};
   bool reason_is_outage_ = false;
   bool is_stopped_ = false;
   bool is_in_last_try_ = false;

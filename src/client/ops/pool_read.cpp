@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/engine/lock_driver.hpp"
+#include "client/ops/permanent_refusal.hpp"
 #include "client/ops/read_record.hpp"
 #include "os/alive.hpp"
 #include "protocol/record/reservation.hpp"
@@ -58,11 +59,15 @@ class PoolRead final : public AsyncOperation {
       }
     } else if (record.error().code != Errc::no_quorum || options_now().try_once) {
       finish(std::unexpected(record.error()));
+    } else if (auto refusal = permanent_refusal_.find(&locks_.names[at])) {
+      finish(std::unexpected(std::move(*refusal)));
     } else {
       reads_.clear();
       retry_.set_after(kPoolReadRetry);
-      engine_.wait_warnings().warn(Obstacle::outage, locks_.names[at], record.error().text,
-                                   engine_.runtime().steady_now());
+      if (const SteadyTime now = engine_.runtime().steady_now();
+          now >= began_ + kWaitWarningDelay) {
+        engine_.wait_warnings().warn(Obstacle::outage, locks_.names[at], record.error().text, now);
+      }
       if (locks_.options.on_wait) {
         locks_.options.on_wait(
             {.why = record.error().text, .name = locks_.names[at], .outage = true});
@@ -84,6 +89,7 @@ class PoolRead final : public AsyncOperation {
   std::vector<Record> records_;
   std::vector<OperationHandle> reads_;
   std::size_t unanswered_ = 0;
+  PermanentRefusal permanent_refusal_{engine_};
   Timer retry_;
   Alive alive_;
   std::stop_callback<std::function<void()>> on_stop_;

@@ -174,3 +174,30 @@ subprocess.run([sys.argv[1], "sql", sys.argv[2], "-c", "DROP TABLE dex_lock"], c
 dexlock.Lock("a").acquire()' "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
   [[ ${lines[-1]} == "dexlock._errors.Error: "*"is now empty or was reset"* ]]
 }
+
+@test "a client that has seen a reset recreates no table, and works again after the remedy that it prints" {
+  sql -c "DROP ROLE IF EXISTS guarded; CREATE ROLE guarded LOGIN PASSWORD 'secret' IN ROLE app"
+  within "$PATIENCE" python3 -c '
+import dexlock, os, subprocess, sys
+def sql(text):
+    return subprocess.check_output([sys.argv[2], "sql", sys.argv[3], "-c", text], text=True).strip()
+def error_of(call):
+    try:
+        call()
+    except dexlock.Error as error:
+        return str(error)
+def use():
+    with client.lock("a"):
+        pass
+
+client = dexlock.Client(sys.argv[1], lock_schema="public")
+use()
+sql("DROP TABLE dex_lock")
+assert error_of(lambda: client.inspect("a"))
+remedy = error_of(use).split("run this instead: ")[1]
+assert sql("SELECT to_regclass(\x27dex_lock\x27)") == ""
+assert "secret" not in remedy, remedy
+assert "PGPASSWORD" in subprocess.run(remedy, shell=True, capture_output=True, text=True).stderr
+subprocess.run(remedy, shell=True, check=True, env=dict(os.environ, PGPASSWORD="secret"))
+use()' "${URL/app@/guarded:secret@}" "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
+}

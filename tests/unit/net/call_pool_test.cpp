@@ -141,6 +141,18 @@ TEST_F(CallPoolTest, OccasionalCallsShareTheListeningConnection) {
   EXPECT_TRUE(is_open(1));
 }
 
+TEST_F(CallPoolTest, KeepsAWorkingConnectionWhileTheFirstOneIsStuck) {
+  serve_two_calls();
+  call();
+  pool_.close_spare_connections();
+  loop_.advance(milliseconds(1));
+  EXPECT_TRUE(is_open(1));
+  std::exchange(connections_[0]->respond, nullptr)(0);
+  pool_.close_spare_connections();
+  loop_.advance(milliseconds(1));
+  EXPECT_FALSE(is_open(1));
+}
+
 TEST_F(CallPoolTest, APoolThatMayNotGrowStillReplacesItsConnection) {
   may_grow_ = false;
   call();

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "base/try.hpp"
+#include "client/backends/cas/cas_client.hpp"
 #include "client/backends/cas/cas_link.hpp"
 #include "client/host/warn.hpp"
 #include "net/plugin_loop.hpp"
@@ -29,11 +30,14 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                                 .digest = [](std::string_view text) { return sha256_hex(text); },
                                 .run_program = program_output,
                                 .with_loop = with_plugin_loop};
-  auto make_store = [&loop = setup.loop, options, on_stalled = setup.handlers.on_stalled,
+  auto make_store = [&loop = setup.loop, options, client = CasClient::of(setup.use.shared),
+                     on_stalled = setup.handlers.on_stalled,
                      find = std::move(find_adapter)]() -> Result<std::unique_ptr<CasStore>> {
     TRY_ASSIGN(const auto make, find());
     std::unique_ptr<CasStore> store;
-    make(options, make_plugin_loop(loop, on_stalled), store);
+    CasStoreOptions now = options;
+    now.may_create = now.may_create && !client->has_seen_group;
+    make(now, make_plugin_loop(loop, on_stalled), store);
     return store;
   };
   return make_cas_link(setup.runtime,

@@ -67,9 +67,10 @@ class CasClient {
     StoredLock lock;
   };
   std::map<std::string, Renewal> slow_renewals;
-  bool has_waited = false;     // The client has sent a ticket.
-  bool is_far_back = false;    // The client is waiting, and is near the front of no queue.
-  bool only_observes = false;  // The client is watching a lock, and is waiting for none.
+  bool has_seen_group = false;  // From then on, it does not recreate a table or a root.
+  bool has_waited = false;      // The client has sent a ticket.
+  bool is_far_back = false;     // The client is waiting, and is near the front of no queue.
+  bool only_observes = false;   // The client is watching a lock, and is waiting for none.
   // This many writes of a grant or a ticket may have taken effect without a check of the safe wait
   // afterward. A write that ends with an error is counted permanently.
   std::size_t unchecked_leases = 0;

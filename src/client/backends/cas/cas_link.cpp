@@ -43,7 +43,8 @@ class CasLink final : public Link {
     store_->set_role(client_->role());
     catalog_.emplace(
         runtime_, *store_, *handlers_.call_delay,
-        CasCatalog::Options{options_.max_timeout, !options_.looks && !options_.must_exist,
+        CasCatalog::Options{options_.max_timeout,
+                            !options_.looks && !options_.must_exist && !client_->has_seen_group,
                             [this](std::chrono::milliseconds from) { report_raise(from); }});
     confirmation_.emplace(runtime_, *store_, *catalog_);
     place_.emplace(runtime_, *store_, *catalog_, *confirmation_, *client_, options_.shown,
@@ -248,6 +249,7 @@ class CasLink final : public Link {
   void greet(bool has_lost_root) {
     const CasRoot root = catalog_->root().value_or(CasRoot{});
     place_->epoch = root.epoch;
+    client_->has_seen_group |= root.active;
     posted<LinkGreeting>(handlers_.on_greeting)(
         {.identity = {.incarnation = root.incarnation,
                       .proposed = stored_group(),

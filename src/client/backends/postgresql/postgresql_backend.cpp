@@ -80,6 +80,10 @@ class PostgresqlBackend final : public Backend {
             .ambiguous_key = url == entry.shown ? "" : entry.shown + variables};
   }
 
+  std::optional<PublicAddress> public_address(const ServerEntry& entry) const override {
+    return postgresql_public_address(entry);
+  }
+
   std::unique_ptr<Link> make_link(LinkSetup setup) const override {
     return make_adapter_link(std::move(setup), "postgresql", postgresql_adapter);
   }

@@ -150,6 +150,27 @@ std::string postgresql_destination(const ServerEntry& entry) {
   return url;
 }
 
+PublicAddress postgresql_public_address(const ServerEntry& entry) {
+  PublicAddress address{.text = entry.shown.substr(0, entry.shown.find('?'))};
+  bool has_password = !entry.address.starts_with(address.text);
+  const UrlParts parts = split_url(entry.address);
+  for (const std::string_view parameter : parts.parameters) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    has_password = has_password || name == "password";
+    if (name == "sslkey" ||
+        (!name.contains("password") && !name.contains("secret") && !name.ends_with("_key") &&
+         !name.contains('%') && !has_secret_setting(parameter))) {
+      append_parameter(address.text, parameter);
+    }
+  }
+  if (entry.max_timeout != kDefaultMaxTimeout) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(entry.max_timeout);
+    append_parameter(address.text, fmt::format("max_timeout={}s", seconds.count()));
+  }
+  address.password_variable = has_password ? "PGPASSWORD" : "";
+  return address;
+}
+
 std::string with_password_quotes_encoded(std::string line) {
   const auto scheme = without_driver(std::string_view(line).substr(0, line.find("://")));
   if (!line.contains("://") || (scheme != "postgresql" && scheme != "postgres")) {

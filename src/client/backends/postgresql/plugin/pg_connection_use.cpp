@@ -55,7 +55,7 @@ void PgConnectionUse::check_idle_connection() {
     check_after(kPgIdleAfter);
   } else if (now < active_at_ + kPgIdleAfter) {
     check_after(active_at_ + kPgIdleAfter - now);
-  } else if (health_.is_short_of_connections()) {
+  } else if (health_.is_crowded()) {
     pool_.renew_connections();
   } else if (now < count_due_) {
     check_after(count_due_ - now);

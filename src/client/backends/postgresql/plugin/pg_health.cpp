@@ -28,7 +28,8 @@ constexpr const char* kPgHealthQuery =
     "strpos(lower(current_setting('synchronous_standby_names')), lower(application_name)) > 0)) < "
     "coalesce(substring(current_setting('synchronous_standby_names'), "
     "'^[A-Za-z ]*([0-9]+) *[(]')::int, 1), "
-    "count(datid) FILTER (WHERE application_name = current_setting('application_name')) "
+    "count(datid) FILTER (WHERE application_name = 'dex-lock' OR "
+    "starts_with(query, '/* dex-lock */ ')) "
     "FROM pg_stat_get_activity(NULL)";
 constexpr int kPgStandbyColumn = 6;
 constexpr int kPgPeersColumn = 7;
@@ -85,12 +86,13 @@ void PgHealth::on_query(const PgOutcome& row) {
   lacks_standby_ = row.at(0, kPgStandbyColumn) == "t";
   needs_cleanup_ = lacks_standby_;
   counts_connections_ = may_query_ && !row.is_pooled;
-  is_short_ = is_nearly_short_ = false;
+  is_short_ = is_nearly_short_ = is_crowded_ = false;
   has_room_ = true;
   for (int column = 0; column < kPgStandbyColumn && !row.is_pooled; column += 2) {
     const long limit = number(column + 1);
     const long spare = std::clamp(limit / 4, kPgSpareMin, kPgSpareMax);
     is_short_ |= limit > 0 && limit - number(column) < spare;
+    is_crowded_ |= limit > 0 && limit - number(column) < spare && number(column) > 1;
     is_nearly_short_ |= limit > 0 && limit - number(column) < 2 * spare;
     const long peers = std::min(number(kPgPeersColumn), number(column));
     has_room_ &= limit <= 0 || limit - number(column) - peers >= spare;

@@ -28,6 +28,8 @@ class PgHealth {
   void on_cleanup(const PgOutcome& done);
 
   [[nodiscard]] bool is_short_of_connections() const { return is_short_; }
+  // Returns true if connections are short, and this is not the only one that counts for the limit.
+  [[nodiscard]] bool is_crowded() const { return is_crowded_; }
   // Returns true if the remaining connections are needed for the first waiters of each queue.
   [[nodiscard]] bool is_nearly_short() const { return is_nearly_short_; }
   // Returns true if the server can spare another connection, even if every other connection of
@@ -46,6 +48,7 @@ class PgHealth {
   bool needs_cleanup_ = false;
   bool is_short_ = false;
   bool is_nearly_short_ = false;
+  bool is_crowded_ = false;
   bool has_room_ = false;
   bool counts_connections_ = true;
   bool lacks_standby_ = false;
