@@ -199,5 +199,6 @@ assert sql("SELECT to_regclass(\x27dex_lock\x27)") == ""
 assert "secret" not in remedy, remedy
 assert "PGPASSWORD" in subprocess.run(remedy, shell=True, capture_output=True, text=True).stderr
 subprocess.run(remedy, shell=True, check=True, env=dict(os.environ, PGPASSWORD="secret"))
+assert "now belong to group" in error_of(use)  # This request was made for the old group.
 use()' "${URL/app@/guarded:secret@}" "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
 }

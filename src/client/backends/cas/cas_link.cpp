@@ -78,6 +78,7 @@ class CasLink final : public Link {
   void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
     if (is_member(where)) {
+      client_->has_seen_group = true;
       client_->has_waited |= std::holds_alternative<Post>(request);
       locks_->ask(name, request, posted_reply(std::move(handler)));
       if (asks_for_lease(request)) {
@@ -249,7 +250,6 @@ class CasLink final : public Link {
   void greet(bool has_lost_root) {
     const CasRoot root = catalog_->root().value_or(CasRoot{});
     place_->epoch = root.epoch;
-    client_->has_seen_group |= root.active;
     posted<LinkGreeting>(handlers_.on_greeting)(
         {.identity = {.incarnation = root.incarnation,
                       .proposed = stored_group(),
