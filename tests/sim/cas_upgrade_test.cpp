@@ -46,8 +46,8 @@ class CasUpgrade : public Scripted {
   }
   Result<bool> upgrade() {
     Host& admin = host();
-    return upgrade_table(start_process(admin), admin.context())
-        .transform([](const TableUpgrade& done) { return done.has_changed; });
+    const auto done = upgrade_table(start_process(admin), admin.context());
+    return done ? Result<bool>(done->has_changed) : std::unexpected(done.error());
   }
   std::size_t prune() {
     Host& admin = host();

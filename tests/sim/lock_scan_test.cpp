@@ -18,7 +18,6 @@ namespace dexlock::sim::lock_scan_test {
 namespace {
 
 using namespace std::chrono_literals;
-using dexlock::testing::state_as_text;
 
 // This has the text of each state or fault, by the name of the lock.
 using Report = std::map<std::string, std::string>;

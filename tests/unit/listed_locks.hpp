@@ -10,7 +10,7 @@
 
 #include "client/engine/link.hpp"
 
-namespace dexlock::testing {
+namespace dexlock {
 
 // The text has every field of the state that a server can send.
 inline std::string state_as_text(const State& state) {
@@ -51,4 +51,4 @@ struct ListedLocks {
   std::size_t pages = 0;
 };
 
-}  // namespace dexlock::testing
+}  // namespace dexlock
