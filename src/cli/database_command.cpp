@@ -58,6 +58,11 @@ int run_table_upgrade(bool yes) {
   if (!done) {
     return failed_by(done.error());
   }
+  if (done->has_hidden_standbys) {
+    complain(
+        "this user cannot see whether the standbys have the upgrade, so a failover may undo it; to "
+        "check them, grant it the role pg_read_all_stats, then run the command again");
+  }
   if (done->is_unused) {
     complain(
         "no client has used this table yet; check that your clients use the same URL and "

@@ -160,6 +160,14 @@ TEST_F(CasUpgrade, ReportsNoSuccessWhileAStandbyIsBehind) {
   server.after_write = nullptr;
 }
 
+TEST_F(CasUpgrade, ReportsHiddenStandbysAndStaysSafeIfAFailoverLosesItsEnd) {
+  server.replication = CasStore::Replication::unknown;
+  Host& admin = host();
+  EXPECT_TRUE(upgrade_table(start_process(admin), admin.context()).value().has_hidden_standbys);
+  server.fail_over();
+  expect_safe_deletion("a");
+}
+
 TEST_F(CasUpgrade, RestoredRecoversTheFormatAndTheGenerationOfALostRoot) {
   ASSERT_TRUE(upgrade());
   Host& admin = host();

@@ -3,6 +3,7 @@
 // Threads: the one that drives the runtime. The call blocks.
 #pragma once
 
+#include "client/engine/external_admin.hpp"
 #include "dexlock/error.hpp"
 
 namespace dexlock {
@@ -10,9 +11,8 @@ namespace dexlock {
 class Runtime;
 struct ClientContext;
 
-struct TableUpgrade {
-  bool has_changed = false;  // Otherwise, the table was upgraded already.
-  bool is_unused = false;    // No client has used the table, so the URL may be wrong.
+struct TableUpgrade : StoreUpgrade {
+  bool is_unused = false;  // No client has used the table, so the URL may be wrong.
 };
 
 [[nodiscard]] Result<TableUpgrade> upgrade_table(Runtime& runtime, const ClientContext& context);

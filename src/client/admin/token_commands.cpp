@@ -214,13 +214,13 @@ Result<void> change_failover_settings(Runtime& runtime, const ClientContext& con
 }
 
 Result<TableUpgrade> upgrade_table(Runtime& runtime, const ClientContext& context) {
-  bool has_changed = false;
-  const auto upgrade = [&has_changed](ExternalAdmin& admin) -> AdminResult<void> {
-    TRY_ASSIGN(has_changed, admin.upgrade());
+  StoreUpgrade done;
+  const auto upgrade = [&done](ExternalAdmin& admin) -> AdminResult<void> {
+    TRY_ASSIGN(done, admin.upgrade());
     return {};
   };
   TRY_ASSIGN(const bool has_group, change_table(runtime, context, false, upgrade));
-  return TableUpgrade{.has_changed = has_changed, .is_unused = !has_group};
+  return TableUpgrade{done, !has_group};
 }
 
 Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {

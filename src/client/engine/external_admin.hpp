@@ -35,6 +35,11 @@ struct FailoverSettings {
   std::optional<std::chrono::milliseconds> wait = {};
 };
 
+struct StoreUpgrade {
+  bool has_changed = false;          // Otherwise, the store was upgraded already.
+  bool has_hidden_standbys = false;  // This user cannot see whether they have the upgrade.
+};
+
 class ExternalAdmin {
  public:
   // The link sets `is_open` to false when it closes.
@@ -51,9 +56,9 @@ class ExternalAdmin {
   // a group gets the ID `group`, unless that is empty. See Capabilities::restore for these two.
   virtual AdminResult<void> declare_restored(FencingToken above, const std::string& group) = 0;
   virtual AdminResult<void> change_settings(const FailoverSettings& settings) = 0;
-  // Converts the store to a format without a limit on lock names. Returns false if it had that
-  // format already. Only a store that has failover settings can be upgraded.
-  virtual AdminResult<bool> upgrade() {
+  // Converts the store to a format without a limit on lock names. Only a store that has failover
+  // settings can be upgraded.
+  virtual AdminResult<StoreUpgrade> upgrade() {
     return std::unexpected(Fault{FaultKind::refused, "this store cannot be upgraded"});
   }
   // Returns a warning if the store has used half of its room for lock names.

@@ -34,7 +34,7 @@ void LeaseKeeper::acquire(Completion<void> done) {
   }
   request_.cluster.servers().expect_lease(request_.name(), request_.options.timeout);
   request_.engine.enter(*this);
-  if (!request_.has_driver()) {
+  if (!request_.has_driver() || request_.cluster.discovery().has_lost_majority()) {
     on_change(0);  // What is already known about the servers may decide the request.
   }
   wait_.limit_single_try();

@@ -202,3 +202,20 @@ subprocess.run(remedy, shell=True, check=True, env=dict(os.environ, PGPASSWORD="
 assert "now belong to group" in error_of(use)  # This request was made for the old group.
 use()' "${URL/app@/guarded:secret@}" "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
 }
+
+# Without a new handshake, the request would fail only when its reply is overdue, which is after five seconds.
+# bats test_tags=timed
+@test "every request after a reset fails with its cause, even within a short wait" {
+  run -0 within "$PATIENCE" python3 -c '
+import dexlock, subprocess, sys
+with dexlock.Lock("a"):
+    pass
+subprocess.run([sys.argv[1], "sql", sys.argv[2], "-c", "DROP TABLE dex_lock"], check=True)
+for wait in None, 4, 4:
+    try:
+        with dexlock.Lock("a", wait=wait):
+            pass
+    except dexlock.Error as error:
+        print(error.code)' "$BATS_TEST_DIRNAME/../../servers/postgresql" "$SERVER"
+  [ "${lines[*]: -3}" = 'bad_config bad_config bad_config' ]
+}

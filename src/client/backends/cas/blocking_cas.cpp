@@ -178,6 +178,10 @@ Result<void> BlockingCas::await_standbys() {
   return call([&](auto done) { catalog_.await_standbys(done); });
 }
 
+Result<CasStore::Replication> BlockingCas::replication() {
+  return call<CasStore::Replication>([&](auto done) { store_.await_standbys(done); });
+}
+
 Result<void> BlockingCas::pause(std::chrono::milliseconds length) {
   std::optional<Timer> timer;
   return call([&](auto done) { timer.emplace(runtime_, [done] { done({}); }).set_after(length); });

@@ -62,6 +62,7 @@ class BlockingCas {
   // This also writes an unchanged root, and then waits for the standbys.
   Result<void> store_root(const RootChange& change);
   Result<void> await_standbys();
+  Result<CasStore::Replication> replication();  // See CasStore::await_standbys().
   Result<void> pause(std::chrono::milliseconds length);
 
  private:

@@ -142,7 +142,7 @@ class CasAdmin final : public ExternalAdmin {
     }));
   }
 
-  AdminResult<bool> upgrade() override {
+  AdminResult<StoreUpgrade> upgrade() override {
     TRY(check_root());
     return named(upgrade_cas_table(store_));
   }
@@ -259,8 +259,7 @@ class CasAdmin final : public ExternalAdmin {
 
   Result<void> store_epoch(Epoch least) {
     using Replication = CasStore::Replication;
-    TRY_ASSIGN(const auto state,
-               store_.call<Replication>([&](auto done) { place_.store.await_standbys(done); }));
+    TRY_ASSIGN(const auto state, store_.replication());
     if (state == Replication::unknown) {
       return fail(Errc::not_permitted,
                   "this user cannot see whether the standbys have received a change, so a failover "

@@ -200,7 +200,7 @@ class RegistryConversion {
 
 }  // namespace
 
-Result<bool> upgrade_cas_table(BlockingCas& store) {
+Result<StoreUpgrade> upgrade_cas_table(BlockingCas& store) {
   TRY_ASSIGN(auto root, store.root_for_writing());
   const bool was_decided = root.upgrade == kUpgradeDecided;
   if (!was_decided) {
@@ -210,7 +210,9 @@ Result<bool> upgrade_cas_table(BlockingCas& store) {
   TRY_ASSIGN(const bool has_converted, RegistryConversion(store, root).run());
   // This write also replicates those of an earlier command whose commit was not confirmed.
   TRY(store.store_root([](CasRoot&) {}));
-  return has_converted || !was_decided;
+  TRY_ASSIGN(const auto standbys, store.replication());
+  return StoreUpgrade{.has_changed = has_converted || !was_decided,
+                      .has_hidden_standbys = standbys == CasStore::Replication::unknown};
 }
 
 bool are_all_closed(const std::map<std::string, RegistryShard>& shards) {

@@ -11,8 +11,8 @@
 
 namespace dexlock {
 
-// Returns false if the table was upgraded already. The store must take batches.
-[[nodiscard]] Result<bool> upgrade_cas_table(BlockingCas& store);
+// The store must take batches.
+[[nodiscard]] Result<StoreUpgrade> upgrade_cas_table(BlockingCas& store);
 
 // Returns true if all 16 shards exist and are closed.
 [[nodiscard]] bool are_all_closed(const std::map<std::string, RegistryShard>& shards);
