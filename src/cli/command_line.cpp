@@ -62,7 +62,7 @@ constexpr std::array kCommands{
     Command{"show-lock", show_lock_command, true, "show the holder and waiters of a lock"},
     Command{"reserve", reserve_command, false, "keep a lock for one key, across jobs and hosts"},
     Command{"unreserve", unreserve_command, false, "end a reservation"},
-    Command{"once", once_command, false, "show which `run --once` jobs are done"},
+    Command{"once", once_command, false, "list finished jobs, store a schedule, or snooze alerts"},
     Command{"value", value_command, false, "read or store the value of a lock"},
     Command{"ask", ask_command, false, "ask the holder of a lock to release it"},
     Command{"break", break_command, false, "take a lock away from its holder"},
@@ -128,6 +128,9 @@ bool is_help_word(const std::string& word) {
 std::string command_suggestion(const std::string& word) {
   if (word == "lock" || word == "acquire") {
     return "; use `run` to hold a lock while a command runs, or `reserve` to keep it afterward";
+  }
+  if (word == "snooze" || word == "silence" || word == "mute") {
+    return "; use `dex-lock once NAME --snooze DURATION` to silence a scheduled job";
   }
   if (word == "unlock" || word == "release") {
     return "; `run` releases its lock when its command exits; use `unreserve` after `reserve`, "

@@ -108,6 +108,8 @@ nothing_was_written() {
 @test "a command or an option that is nearly right is named" {
   refused dex-lock runn x -- touch "$PLACE/ran"
   [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`? See dex-lock --help --all' ]
+  run --separate-stderr -64 dex-lock snooze backup
+  [[ $stderr == *'dex-lock once NAME --snooze DURATION'* ]]
   refused dex-lock gte-lock x
   [[ $stderr == *'did you mean `get-lock`?'* ]]
   refused dex-lock xyz
@@ -168,6 +170,8 @@ nothing_was_written() {
   [[ $stderr == *"cannot run echo hi: "*"treated as the program name, so remove the quotes or run it with sh -c" ]]
   run -127 --separate-stderr dex-lock guard --token 1 --name job file -- 'echo hi'
   [[ $stderr == *"the whole string was treated as the program name"* ]]
+  run --separate-stderr -127 dex-lock run x -- 'echo a | cat'
+  [[ $stderr == 'dex-lock: cannot run echo a | cat: '* ]]
   run -127 --separate-stderr dex-lock run job -- no-such-program
   [[ $stderr != *"program name"* ]]
 }

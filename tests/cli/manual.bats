@@ -89,7 +89,10 @@ example_calls() {
   dex-lock --help >short
   [ "$(wc -l <short)" -le 22 ] # The command line and the next prompt take the other two lines.
   [ "$(wc -L <short)" -le 80 ]
-  [ "$(awk '/^  / { print $1 }' short | xargs)" = "run reserve unreserve list show history dashboard doctor check metrics" ]
+  [ "$(awk '/^  / { print $1 }' short | xargs)" = "run reserve unreserve list show history dashboard doctor check once metrics" ]
+  grep -q snooze short
+  grep -q DEXLOCK_SERVERS short
+  dex-lock run --help | sed '/^common options:/q' | grep -q DEXLOCK_SERVERS
   grep -q 'dex-lock --help --all' short
   run -64 dex-lock
   [ "$output" = "$(<short)" ]

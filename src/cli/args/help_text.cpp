@@ -133,13 +133,13 @@ std::string short_overview_text(std::span<const Command> commands) {
     return out;
   };
   return "usage: dex-lock COMMAND [OPTION]... [ARGUMENT]...\n"
+         "example: dex-lock run nightly-backup -- ./backup.sh\n"
          "\nRun a job on one host at a time:\n" +
          rows({"run", "reserve", "unreserve"}) + "\nSee what is going on:\n" +
          rows({"list", "show", "history", "dashboard", "doctor"}) +
-         "\nFind out when a job did not run:\n" + rows({"check", "metrics"}) +
-         "\nExample: dex-lock run nightly-backup -- ./backup.sh\n"
-         "\nRun `dex-lock COMMAND --help` for the options of a command.\n"
-         "Run `dex-lock --help --all` for all commands and the exit statuses.\n";
+         "\nFind out when a job did not run:\n" + rows({"check", "once", "metrics"}) +
+         "\nLocks are local unless you list servers in /etc/dex-lock/lock_servers or in\n"
+         "DEXLOCK_SERVERS. See also `dex-lock COMMAND --help` and `dex-lock --help --all`.\n";
 }
 
 std::string overview_text(std::span<const CommandText> commands) {

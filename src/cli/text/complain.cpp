@@ -9,6 +9,7 @@
 #include <cstring>
 #include <vector>
 
+#include "base/message_lines.hpp"
 #include "cli/text/interpreter_problem.hpp"
 #include "cli/text/shown_text.hpp"
 #include "dexlock/exit_status.hpp"
@@ -63,9 +64,9 @@ void complain_of(const Remarks& remarks, bool verbose, const std::string& said) 
 std::string cannot_run(const std::string& program, int error) {
   if (const std::string cause = error == ENOENT ? interpreter_problem(program) : "";
       !cause.empty()) {
-    return "cannot run " + program + ": " + cause;
+    return "cannot run " + unbroken(program) + ": " + cause;
   }
-  return "cannot run " + program + ": " + std::strerror(error) +
+  return "cannot run " + unbroken(program) + ": " + std::strerror(error) +
          (error == ENOENT && program.contains(' ')
               ? "; the whole string was treated as the program name, so remove the quotes or run "
                 "it with sh -c"
