@@ -33,6 +33,25 @@ with_servers() {
   eventually grep -q '"refused".*DEXLOCK_LOCAL=1' agent.out
 }
 
+@test "status and doctor name the variable that selects the locks" {
+  local command
+  mkdir other
+  echo "dir:$PLACE/production" >other/lock_servers
+  for command in status 'doctor --clock-time 0'; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    run with_servers env DEXLOCK_CONF="$PLACE/other" dex-lock $command
+    [[ $output == *DEXLOCK_SERVERS* ]]
+    # shellcheck disable=SC2086
+    DEXLOCK_LOCAL=1 run dex-lock $command
+    [[ $output == *'because DEXLOCK_LOCAL is set'* ]]
+  done
+}
+
+@test "init-lock --new-group needs no owner, so it works as a container's first process" {
+  unshare --pid --fork --mount-proc true 2>/dev/null || skip "a PID namespace needs root"
+  with_servers unshare --pid --fork --mount-proc init-lock --new-group
+}
+
 @test "the refusal outlasts a reboot and a local lock of the same name" {
   with_servers get-lock --owner me report
   DEXLOCK_LOCAL=1 dex-lock run report -- true

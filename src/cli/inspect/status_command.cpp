@@ -37,11 +37,13 @@ bool has_failed_login(const ServerStatus& server, const StoreFacts& store) {
   return store.rejects_client || says("refused the login") || says(" key") || says("certificate");
 }
 
-std::string server_text(const ServerStatus& server, const StoreFacts& store) {
+std::string server_text(const ServerStatus& server, const StoreFacts& store, bool has_group) {
+  const bool is_new = !has_group && server.trouble.empty();
   const char* failure = has_failed_login(server, store) ? "unavailable" : "unreachable";
   std::string text = fmt::format("{}: {}\n", shown_text(server.name),
                                  !server.reachable ? failure
                                  : server.votes    ? "up, voting"
+                                 : is_new          ? "up, not used yet"
                                                    : "up, not voting");
   if (!server.trouble.empty()) {
     text += "  " + shown_message(without_server_name(server.trouble, server.name), "\n    ") + '\n';
@@ -71,7 +73,7 @@ std::string text_of(const ServersStatus& sight, const StoreFacts& store) {
       fmt::format("configuration: {}\n", sight.config.empty() ? "none" : shown_text(sight.config));
   text += scope ? fmt::format("lock scope: {}\n", shown_text(*scope)) : "";
   for (const ServerStatus& server : sight.servers) {
-    text += server_text(server, store);
+    text += server_text(server, store, !sight.group.empty());
   }
   for (const std::string& problem : sight.problems) {
     text += "problem: " + shown_message(problem, "\n  ") + '\n';

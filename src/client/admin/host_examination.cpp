@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "base/plural.hpp"
 #include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
 #include "client/config/hidden_config.hpp"
@@ -107,11 +108,12 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   }
   const Config& config = *loaded;
   if (config.embedded_default) {
-    tell({.check = check, .text = "none found; lock scope: " + lock_scope_text(config)});
+    tell({.check = check, .text = "none in use; lock scope: " + lock_scope_text(config)});
   } else {
     tell({.check = check,
-          .text = fmt::format("{}, {} lock server{}", config.source, config.servers.size(),
-                              config.servers.size() == 1 ? "" : "s")});
+          .text =
+              fmt::format("{}, {}{}", config.source, plural(config.servers.size(), "lock server"),
+                          config.origin() == config.source ? "" : " from " + config.origin())});
   }
   for (const std::string& warning : config.warnings) {
     tell({.grade = Grade::warn, .check = check, .text = warning});

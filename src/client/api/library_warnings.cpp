@@ -26,7 +26,7 @@ bool warn_of_ignored_installation(const ClientContext& context, const ConfigPlac
           "program, and set DEXLOCK_CONF={3} | to keep them separate, set {4}",
           (places.servers ? dir : dir / "lock_servers").native(), (prefix / "bin").native(),
           context.config.embedded_default ? "its locks are local"
-                                          : "it uses " + context.config.source,
+                                          : "it uses " + context.config.origin(),
           dir.native(),
           context.config.embedded_default ? "DEXLOCK_LOCAL=1"
                                           : "DEXLOCK_CONF to this program's own configuration"));

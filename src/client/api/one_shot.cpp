@@ -210,7 +210,13 @@ Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
 }
 
 Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
-  TRY_ASSIGN(auto call, prepare_owner_call(options, kShortestCall));
+  auto prepared = prepare_owner_call(options, kShortestCall);
+  // A recovery takes no lock, so it also works for a caller that cannot own one, such as PID 1.
+  if (!prepared && prepared.error().code == Errc::bad_argument && options.new_group &&
+      !options.owner) {
+    prepared = prepare_owner_call({.name = options.name, .owner = "new-group"}, kShortestCall);
+  }
+  TRY_ASSIGN(auto call, std::move(prepared));
   ClientContext& context = call.context;
   remarks.warnings = context.config.warnings;
   if (auto warning = context.fallback.warning()) {

@@ -90,9 +90,10 @@ Result<void> add_server(const path& file, std::string_view word,
   }
   if (!entry) {
     const bool is_list = word.find_first_of(",;") != std::string_view::npos &&
-                         !word.starts_with("postgres") && !word.contains('=');
-    return refuse_config(
-        file, entry.error().text + (is_list ? "; separate the servers with spaces only" : ""));
+                         !word.starts_with("postgres") && !word.starts_with("etcd") &&
+                         !word.contains('=');
+    const auto as_list = refuse_entry(word, "separate the servers with spaces only");
+    return refuse_config(file, (is_list ? as_list.error() : entry.error()).text);
   }
   const auto same = std::ranges::find_if(
       servers, [&](const ServerEntry& other) { return is_same_place(other, *entry); });
@@ -314,7 +315,9 @@ Result<Config> local_config(const ConfigPlaces& places) {
         fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
                     places.servers ? kServersVariable : "DEXLOCK_CONF"));
   }
-  return embedded_config(places);
+  TRY_ASSIGN(Config config, embedded_config(places));
+  config.list = places.of_client ? "" : "DEXLOCK_LOCAL";
+  return config;
 }
 
 // On SSH servers and etcd, the other configuration files say where the locks are.
@@ -539,11 +542,14 @@ std::optional<Config> read_lock_selection(const path& dir,
 std::string lock_scope_text(const Config& config) {
   if (config.embedded_default) {
     return fmt::format(
-        "only user {} on this machine, because no lock servers are configured ({}); to share "
+        "only user {} on this machine, because {} ({}); to share "
         "locks among all users of a machine, see `man dex-lock`",
-        who_here(0, "").user, config.servers.front().path);
+        who_here(0, "").user,
+        config.list.empty() ? "no lock servers are configured" : config.list + " is set",
+        config.servers.front().path);
   }
-  return fmt::format("all clients of {} ({})", fmt::join(shown_names(config), " "), config.source);
+  return fmt::format("all clients of {} ({})", fmt::join(shown_names(config), " "),
+                     config.origin());
 }
 
 }  // namespace dexlock

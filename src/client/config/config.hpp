@@ -52,6 +52,8 @@ struct Config {
   bool of_client = false;             // See ConfigPlaces.
   std::optional<NamedGroup> group{};
 
+  // Returns the directory, variable or option that the servers come from.
+  [[nodiscard]] const std::string& origin() const { return list.contains('/') ? source : list; }
   // Returns the group that the servers must belong to. `saved` is the one that this host last used.
   [[nodiscard]] std::optional<std::string> expected_group(
       const std::optional<std::string>& saved) const {

@@ -112,6 +112,8 @@ direct_conf() {
   one_host
   run -78 "$TREE/bin/get-lock"
   [[ $output == *"list them in $TREE/conf/lock_servers" ]]
+  run -78 env -C "$TREE" bin/init-lock
+  [[ $output == *"list them in ./conf/lock_servers" ]]
   direct_conf "$TREE/conf" from-tree
   for directory in "$HOME/.config/dex-lock" "$TREE/bindings/sh/conf"; do
     direct_conf "$directory" released

@@ -312,9 +312,10 @@ TEST_F(ConfigTest, ReadsFilesAsEditorsSaveThem) {
 }
 
 TEST_F(ConfigTest, SaysHowServersAreSeparated) {
-  for (const auto* list : {"s1,s2,s3", "s1, s2, s3", "s1;s2;s3"}) {
+  for (const auto* list :
+       {"s1,s2,s3", "s1, s2, s3", "s1;s2;s3", "a:1,b:2", "tcp://a:1,tcp://b:2"}) {
     put("user/lock_servers", list);
-    EXPECT_TRUE(refusal().contains("separate the servers with spaces only")) << refusal();
+    EXPECT_TRUE(refusal().ends_with("\": separate the servers with spaces only")) << refusal();
   }
 }
 

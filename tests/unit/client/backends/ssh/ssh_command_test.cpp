@@ -161,7 +161,7 @@ TEST(ExplainSshEnd, KnowsTheFailuresOfSsh) {
        "start sshd on alpha"},
       {"ssh: connect to host alpha port 22: Connection timed out\r\n", Errc::no_quorum,
        "does not respond"},
-      {"Connection timed out during banner exchange\r\n", Errc::no_quorum, "does not respond"},
+      {"Connection timed out during banner exchange\r\n", Errc::no_quorum, "write tcp://"},
       {"Timeout, server alpha not responding.\r\n", Errc::no_quorum, "does not respond"},
       {"ssh: connect to host alpha port 22: No route to host\r\n", Errc::no_quorum,
        "no network route to it"},
