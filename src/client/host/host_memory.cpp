@@ -250,7 +250,12 @@ Result<void> KnownPlaces::note() const {
 
 std::optional<std::string> KnownPlaces::news() const {
   const auto before = has_used() ? std::nullopt : former();
-  if (!before || *before == place_) {
+  // An SSH alias may log in as the same user. If it does not, second_group_warning() reports that.
+  const auto only_adds_user = [](const std::string& with, const std::string& without) {
+    return with.starts_with('~') && with.substr(with.find('/') + 1) == without;
+  };
+  if (!before || *before == place_ || only_adds_user(*before, place_) ||
+      only_adds_user(place_, *before)) {
     return std::nullopt;
   }
   return "this host has switched to a different set of locks on the same lock servers | it now "

@@ -119,6 +119,23 @@ told_once() {
   [[ $stderr != *"a different set of locks"* ]]
 }
 
+@test "dropping the user from the list warns only if that leads to other locks" {
+  local host server
+  write_conf "$DEXLOCK_CONF" "$(id -un)"@s{1,2,3}
+  for host in one two; do
+    on_host "$host" dex-lock run x -- true
+  done
+  write_conf "$DEXLOCK_CONF" s1 s2 s3
+  run -0 on_host one dex-lock run x -- true
+  [[ $output != *'set of locks'* && $output != *'are separate from'* ]]
+  # Another account would have no store yet.
+  for server in 1 2 3; do
+    mv "$(server_home "$server")"/{locks,locks.old}
+  done
+  run -0 on_host two dex-lock run x -- true
+  [[ $output == *'are separate from'* ]]
+}
+
 # all_log_in_to COMMAND: each server's login script runs this command.
 all_log_in_to() {
   for server in 1 2 3; do

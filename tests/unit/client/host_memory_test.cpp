@@ -119,6 +119,18 @@ TEST(MemoryOfServers, TellsOnceThatThereAreOtherLocksOnTheSameServers) {
   EXPECT_EQ(memory_of_servers(state.path(), changed).news(), std::nullopt);
 }
 
+TEST(MemoryOfServers, DoesNotAssumeThatAnAliasLogsInAsAnotherUser) {
+  const ScratchDirectory state;
+  const auto memory = [&](std::string_view list) {
+    Config config;
+    config.servers = *parse_servers({}, list);
+    return memory_of_servers(state.path(), config);
+  };
+  ASSERT_TRUE(memory("locks@s1").remember_group(Group{.id = "g1"}));
+  EXPECT_EQ(memory("s1").news(), std::nullopt);
+  EXPECT_NE(memory("other@s1").news(), std::nullopt);
+}
+
 // They noted the group alone, under the servers and the path together.
 TEST(MemoryOfServers, KnowsOfOlderVersionsThatTheyUsedTheUsualDirectory) {
   const ScratchDirectory state;
