@@ -24,7 +24,8 @@ NOT_ACQUIRED, LOST, LOST_LATE, SUPERSEDED = 124, 121, 122, 120
 UNAVAILABLE = 75
 QUIET_BUSY = 99  # The workers pass this status to -E together with --quiet.
 OTHER_STATUSES = {"reserve": (NOT_ACQUIRED, UNAVAILABLE), "unreserve": (UNAVAILABLE,)}
-BUSY_MESSAGE = re.compile(r"^dex-lock: (waiting[^:]*: |not acquired in time: )?(held by|reserved as)", re.MULTILINE)
+BUSY_MESSAGE = re.compile(
+    r"^dex-lock: (lock \S+: )?(waiting[^:]*: |not acquired in time: )?(held by|reserved as)", re.MULTILINE)
 # What `run` says if the servers may not know that a job is done.
 UNSURE = ("done once more", "the job may run again", "not confirmed")
 KILLED, TERMINATED = -9, -15

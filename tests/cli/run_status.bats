@@ -80,7 +80,7 @@ END
   run --separate-stderr -124 within 30 dex-lock run --try x -- touch ran
   [ -z "$output" ]
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"held by"*"token 1"* ]]
+  [[ $stderr == "dex-lock: lock x: held by"*"token 1"* && $stderr != *' , token'* ]]
   [ ! -e ran ]
   get-lock --owner a x
 }

@@ -84,7 +84,11 @@ int report_refusal(const RunOptions& options, const Acquired& acquired,
   } else if (error.code == Errc::done_already
                  ? options.verbose
                  : !(is_busy && options.quiet) && !acquired.is_expected) {
-    complain(error.text);
+    // Some reasons already name the lock, and a request for several locks names each of them.
+    const std::string lock = "lock " + options.lease.name;
+    const bool needs_name = error.code == Errc::held_by_other && options.any.empty() &&
+                            options.also.empty() && !error.text.contains(lock + ' ');
+    complain((needs_name ? lock + ": " : "") + error.text);
   }
   return run_status_of(options, error);
 }
@@ -228,6 +232,11 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     for (const auto& [name, token] : lease.tokens()) {
       complain_at_once("lock " + name + " held with token " + std::to_string(token));
     }
+  }
+  if (runs_other_command(lease) && ::isatty(STDERR_FILENO) == 1) {
+    complain_at_once("this run does not count as the scheduled job " + options.lease.name +
+                     ", because its command differs | to rerun the job, use its exact command and "
+                     "arguments, or its whole cron line");
   }
   auto deadline_file = DeadlineFile::create();
   if (!deadline_file) {

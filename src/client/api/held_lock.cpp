@@ -155,6 +155,7 @@ class HeldLock final : public AsyncLease {
   bool holds() const override { return remaining() > Nanoseconds(0); }
   std::string loss() const override { return facts_->loss(); }
   std::string renewal_problems() const override { return facts_->problems(); }
+  bool runs_other_command() const override { return facts_->runs_other_command; }
   std::stop_token lost_token() const override { return facts_->news().token(); }
   int loss_fd() const override { return loss_.get(lost_token()); }
 

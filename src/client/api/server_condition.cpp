@@ -42,6 +42,11 @@ std::string renewal_problems(const Lease& lease) {
   return ours != nullptr ? ours->renewal_problems() : std::string();
 }
 
+bool runs_other_command(const Lease& lease) {
+  const auto* ours = library_lease(&lease);
+  return ours != nullptr && ours->runs_other_command();
+}
+
 std::string loss_summary(const Lease& lease) {
   const std::string loss = lease.loss();
   return loss.substr(0, loss.find(" | "));

@@ -16,6 +16,8 @@ namespace dexlock {
 
 // Returns what the servers have reported while a renewal is overdue, with " | " before each.
 [[nodiscard]] std::string renewal_problems(const Lease& lease);
+// Returns true if the lease is on the lock of a scheduled job that has a different command.
+[[nodiscard]] bool runs_other_command(const Lease& lease);
 // Returns Lease::loss() without the lines about single servers.
 [[nodiscard]] std::string loss_summary(const Lease& lease);
 

@@ -31,6 +31,7 @@ class AsyncLease : public Lease {
   virtual void abandon() = 0;
   // Returns what the servers have reported while a renewal is overdue, with " | " before each.
   [[nodiscard]] virtual std::string renewal_problems() const { return {}; }
+  [[nodiscard]] virtual bool runs_other_command() const { return false; }
   virtual void note_job_done() {}  // The release then records the job as done.
   virtual void note_outcome(const JobOutcome& outcome) = 0;
 

@@ -111,6 +111,8 @@ class LeaseFacts {
   }
   [[nodiscard]] LossNews& news() { return news_; }
 
+  std::atomic<bool> runs_other_command = false;  // See is_other_command().
+
  private:
   const Runtime& runtime_;
   LossNews news_;

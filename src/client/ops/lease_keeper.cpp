@@ -255,8 +255,10 @@ void LeaseKeeper::begin_lease() {
   request_.phase = RequestPhase::holding;
   local_place_.leave();
   renewal_.begin();
-  if (const auto& record = request_.session().record();
-      record && !is_other_command(*record, request_.prepared.setup.command) &&
+  const auto& record = request_.session().record();
+  request_.facts->runs_other_command =
+      record && is_other_command(*record, request_.prepared.setup.command);
+  if (record && !request_.facts->runs_other_command &&
       needs_start_mark(
           *record, request_.job.once,
           std::chrono::floor<WallTime>(request_.runtime.wall_now().time_since_epoch()))) {

@@ -19,8 +19,9 @@ const Holder* Record::find(const GrantId& grant) const {
   return holder != nullptr && holder->op == grant.op ? holder : nullptr;
 }
 
+// A holder without a command name is stored with a space at the end.
 std::string who_or_id(const std::string& who, const ClientId& client) {
-  return who.empty() ? std::string(client.text) : who;
+  return who.empty() ? std::string(client.text) : who.substr(0, who.find_last_not_of(' ') + 1);
 }
 
 bool compatible(const Record& record, const Claim& claim) {
