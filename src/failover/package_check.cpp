@@ -198,11 +198,15 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
   for (const std::string& agent : settings.promotable_agents) {
     findings.notes.push_back(promotion_warning(agent));
   }
-  for (const Resource& resource : settings.resources) {
+  findings.warnings = command_warnings(settings);
+  for (std::size_t index = 0; index < settings.resources.size(); ++index) {
+    const Resource& resource = settings.resources[index];
     switch (resource.kind) {
       case ResourceKind::agent:
         if (const auto valid = validate(resource, settings.name, settings.ocf_root); !valid) {
-          findings.problems.push_back(valid.error().text);
+          const std::string excuse = validation_excuse(settings, index);
+          (excuse.empty() ? findings.problems : findings.warnings)
+              .push_back(valid.error().text + excuse);
         }
         break;
       case ResourceKind::script:
@@ -212,7 +216,6 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
         break;  // The units were reviewed when the settings were loaded.
     }
   }
-  findings.warnings = command_warnings(settings);
   for (std::string& note : partly_checked_commands(settings)) {
     findings.notes.push_back(std::move(note));
   }

@@ -51,6 +51,12 @@ std::string file_obstacle(const PackageSettings& settings) {
   return {};
 }
 
+std::string validation_excuse(const PackageSettings& settings, std::size_t resource) {
+  return resource > 0 || follows_other_packages(settings)
+             ? ", perhaps because it needs something that starts earlier"
+             : "";
+}
+
 void StandbyCheck::advance(const PackageSettings& settings) {
   validate_agents(settings);
   if (boot_time() < check_at_) {
@@ -63,8 +69,8 @@ void StandbyCheck::advance(const PackageSettings& settings) {
     found = settings.units.obstacles.empty() ? file_obstacle(settings)
                                              : settings.units.obstacles.front();
   }
-  if (found.empty() && !agent_errors_.empty()) {
-    found = agent_errors_.begin()->second;
+  if (found.empty()) {
+    found = agent_obstacle_;
   }
   if (std::exchange(obstacle_, found) != found) {
     say(settings.name + (found.empty() ? ": this host can take over again"
@@ -72,16 +78,14 @@ void StandbyCheck::advance(const PackageSettings& settings) {
   }
 }
 
-// A later agent may need files or devices that an earlier resource provides, so its validation can
-// fail on a healthy standby.
 void StandbyCheck::validate_agents(const PackageSettings& settings) {
   if (validate_at_.count() == 0) {
     validate_at_ = boot_time() + kFirstValidationPause;
   }
-  if (boot_time() < validate_at_ || follows_other_packages(settings)) {
+  if (boot_time() < validate_at_) {
     return;
   }
-  for (; validated_ < independent_resources(settings.resources); ++validated_) {
+  for (; validated_ < settings.resources.size(); ++validated_) {
     const Resource& agent = settings.resources[validated_];
     if (agent.kind != ResourceKind::agent || !settings.validating_agents.contains(agent.name)) {
       continue;
@@ -95,21 +99,26 @@ void StandbyCheck::validate_agents(const PackageSettings& settings) {
       return;
     }
     validation_.reset();
-    if (end->status == 0) {
-      agent_errors_.erase(validated_);
-    } else {
-      agent_errors_[validated_] = agent.name + ": its validate-all action " + trouble_of(*end);
+    const std::string excuse = validation_excuse(settings, validated_);
+    const std::string error = agent.name + ": its validate-all action " + trouble_of(*end) + excuse;
+    if (excuse.empty()) {
+      agent_obstacle_ = end->status == 0 ? "" : error;
+    } else if (end->status == 0) {
+      warnings_.erase(validated_);
+    } else if (warnings_.insert_or_assign(validated_, error).second) {
+      say(settings.name + ": warning: " + error);
     }
   }
   validated_ = 0;
-  validate_at_ = boot_time() + (agent_errors_.empty() ? kValidationPause : kFirstValidationPause);
+  validate_at_ = boot_time() + (agent_obstacle_.empty() ? kValidationPause : kFirstValidationPause);
 }
 
 void StandbyCheck::reset() {
   check_at_ = validate_at_ = {};
   validated_ = 0;
   validation_.reset();
-  agent_errors_.clear();
+  agent_obstacle_.clear();
+  warnings_.clear();
   obstacle_.clear();
   forbids_lock_ = false;
 }

@@ -198,6 +198,9 @@ class Supervisor {
     for (const std::string& warning : commands_.warnings()) {
       own.error += (own.error.empty() ? "" : "; ") + warning;
     }
+    for (const auto& [resource, warning] : standby_.warnings()) {
+      own.error += (own.error.empty() ? "" : "; ") + warning;
+    }
     if (const auto report = outlook_.report(options_.settings.name, std::move(own))) {
       watch_->report(*report);
     }

@@ -59,6 +59,11 @@ UnitNames belonging_to(const SystemdUnit& unit) {
   return unit.related({"ConsistsOf", "BoundBy", "PropagatesStopTo", "Triggers", "TriggeredBy"});
 }
 
+// Only an address is known not to provide the device of a later mount.
+bool is_address_agent(const Resource& resource) {
+  return resource.name.starts_with("heartbeat/IPaddr") || resource.name == "heartbeat/IPv6addr";
+}
+
 class UnitReviewer {
  public:
   explicit UnitReviewer(UnitFacts& facts) : facts_(facts) {}
@@ -79,8 +84,7 @@ class UnitReviewer {
     }
     for (const auto& [resource, unit] : units) {
       check_settings(*resource, *unit);
-      add_needed_files(
-          *unit, std::cmp_less(resource - resources.data(), independent_resources(resources)));
+      add_needed_files(*unit, std::all_of(resources.data(), resource, is_address_agent));
       check_starters(*unit);
       if (unit->is_wrapper()) {
         check_wrapper(*unit);

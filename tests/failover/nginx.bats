@@ -16,8 +16,6 @@ two_hosts() {
   mkdir -p "$PLACE/site"
   echo first >"$PLACE/site/page"
   for host in a b; do
-    # The agent's validate-all binds the address, which a standby does not have.
-    _in "$host" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind'
     _in "$host" tee /run/nginx.conf >"$PLACE/nginx.conf" <<END
 user root;
 worker_processes 1;
@@ -35,7 +33,7 @@ http {
 }
 END
   done
-  # Without a status page, the agent's validate-all fails, and a standby soon reports that it cannot take over.
+  # The agent's validate-all fails on a standby, which cannot bind the address.
   printf '%s\n' 'pace = 0.5' 'timeout = 6' 'stop_timeout = 5' \
     "agent = ocf:heartbeat:IPaddr2 ip=$VIRTUAL cidr_netmask=24 nic=eth0 arp_count=1" \
     "agent = ocf:heartbeat:nginx configfile=/run/nginx.conf httpd=$NGINX status10url=http://$VIRTUAL/page" \

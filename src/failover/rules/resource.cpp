@@ -115,15 +115,6 @@ std::optional<std::pair<std::string, std::string>> take_parameter(std::string_vi
 
 }  // namespace
 
-std::size_t independent_resources(const std::vector<Resource>& resources) {
-  const auto is_address = [](const Resource& resource) {
-    return resource.kind == ResourceKind::agent &&
-           (resource.name.starts_with("heartbeat/IPaddr") || resource.name == "heartbeat/IPv6addr");
-  };
-  const auto addresses = std::ranges::find_if_not(resources, is_address) - resources.begin();
-  return std::min(resources.size(), static_cast<std::size_t>(addresses) + 1);
-}
-
 PackageStep step_of(const Resource& resource, Verb verb, const std::string& package,
                     const std::string& ocf_root, Nanoseconds limit) {
   PackageStep step{.label = std::string(script_word(verb)) + " of " + resource.name,

@@ -41,10 +41,6 @@ struct Resource {
   friend bool operator==(const Resource&, const Resource&) = default;
 };
 
-// Returns the number of leading resources that cannot depend on the files or devices of an earlier
-// one. Only addresses are known to provide neither.
-[[nodiscard]] std::size_t independent_resources(const std::vector<Resource>& resources);
-
 // A probe is a look at what may never have run here. The last two are for agents.
 enum class Verb : std::uint8_t { start, stop, status, probe, metadata, validate };
 
