@@ -13,7 +13,9 @@
 #include "base/message_lines.hpp"
 #include "base/plural.hpp"
 #include "cli/args/parse.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/progress_line.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
@@ -28,22 +30,13 @@ namespace {
 
 constexpr int kRefused = static_cast<int>(ExitStatus::not_held);
 
-std::string sharing_shown(const Sharing& sharing) {
-  switch (sharing.mode) {
-    case Sharing::Mode::exclusive:
-      return "";
-    case Sharing::Mode::shared:
-      return ", shared";
-    case Sharing::Mode::permits:
-      return fmt::format(", {} of {}", sharing.permits, plural(sharing.of, "permit"));
-  }
-  return "";
-}
-
-std::string holder_shown(const LockHolder& holder) {
-  std::string text =
-      fmt::format("{}, token {}{}", holder.who, holder.token, sharing_shown(holder.sharing));
-  if (holder.unchanged) {
+// `silence` is the age of the holder's last heartbeat, or "-".
+std::string holder_shown(const LockHolder& holder, const std::string& silence = "-") {
+  std::string text = fmt::format("{}, token {}{}", holder.who, holder.token,
+                                 sharing_remark(holder.sharing, ", ", ""));
+  if (silence != "-") {
+    text += ", last heartbeat " + silence + " ago";
+  } else if (holder.unchanged) {
     text += ", no heartbeat seen by this host for " +
             duration_text(std::max(*holder.unchanged, std::chrono::milliseconds(0)));
   }
@@ -123,8 +116,13 @@ int show_whom_to_break(const std::string& name, bool verbose) {
     report_reservations(name, list_reservations(name).value_or(std::vector<LockReservation>()));
     return kRefused;
   }
+  const SiteReading site = read_lock_quickly(name);
+  const LockStatus lock = site.lock(name);
   for (const LockHolder& holder : *holders) {
-    complain(fmt::format("{} is held by {}", name, holder_shown(holder)));
+    const auto seen = std::ranges::find(lock.holders, holder.token, &HolderStatus::token);
+    const std::string silence =
+        seen == lock.holders.end() ? "-" : silence_text(*seen, site.jobs.facts_of(lock));
+    complain(fmt::format("{} is held by {}", name, holder_shown(holder, silence)));
     complain(
         fmt::format("make sure that its job has stopped, then run: dex-lock break {} --token {}",
                     name, holder.token));

@@ -1,6 +1,7 @@
 #include "cli/job_commands.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <chrono>
@@ -9,6 +10,7 @@
 #include "base/plural.hpp"
 #include "base/quoted_text.hpp"
 #include "cli/args/parse.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/jobs/job_state.hpp"
 #include "cli/jobs/schedule_warnings.hpp"
 #include "cli/run/outer_runs.hpp"
@@ -253,6 +255,10 @@ int once_command(std::span<const std::string> words) {
   }
   const bool found = key.empty() || !jobs->latest.empty() || jobs->older > 0;
   const int said = json ? print(json_of(name, *jobs)) : found ? print(table(*jobs, key)) : 0;
+  if (key.empty() && !json && ::isatty(STDOUT_FILENO) != 0) {
+    const SiteReading site = read_lock_quickly(name);
+    report_schedule(site, site.lock(name));
+  }
   return said != 0 ? said : found ? kOk : kNot;
 }
 

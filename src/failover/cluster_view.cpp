@@ -24,36 +24,15 @@ std::optional<std::chrono::milliseconds> stand_in_wait(const LockStatus& lock) {
              : std::nullopt;
 }
 
-// By this machine's own clock, which only its own heartbeats tell; for others see confirm().
-constexpr std::chrono::seconds kFresh{2};
-
 HostView host_view(const std::string& name, const LockStatus& sight, const HostReport& report) {
   const bool is_blocked = stand_in_wait(sight).has_value();
-  HostView host{.name = name,
-                .alive = live_holder(sight) != nullptr && !is_blocked,
-                .report = report,
-                .is_blocked = is_blocked};
-  for (const HolderStatus& holder : sight.holders) {
-    const std::chrono::milliseconds none{};
-    host.beat = holder.heartbeat;
-    host.silent = std::max(holder.heartbeat_age.value_or(none), holder.unchanged.value_or(none));
-    host.confirmed = host.alive && holder.heartbeat_age && *holder.heartbeat_age < kFresh;
-  }
-  return host;
+  return {.name = name,
+          .alive = live_holder(sight) != nullptr && !is_blocked,
+          .report = report,
+          .is_blocked = is_blocked};
 }
 
 }  // namespace
-
-void confirm(PackageViews& views, const PackageViews& earlier) {
-  for (auto& [name, view] : views) {
-    const auto before = earlier.find(name);
-    for (HostView& host : view.hosts) {
-      const HostView* was = before == earlier.end() ? nullptr : before->second.host(host.name);
-      const bool lives = was != nullptr && was->beat != host.beat;
-      host.confirmed = host.alive && (host.confirmed || lives);
-    }
-  }
-}
 
 std::string why_control_is_unknown(const std::vector<LockStatus>& locks,
                                    const std::string& package) {
@@ -100,23 +79,6 @@ std::vector<LockObstacle> lock_obstacles(const LockStatus& lock,
     obstacles.push_back({.text = std::move(text), .is_temporary = true});
   }
   return obstacles;
-}
-
-std::string server_errors(const ServersStatus& servers,
-                          const std::vector<std::string>& read_errors) {
-  std::vector<std::string> errors;
-  for (const ServerStatus& server : servers.servers) {
-    errors.push_back(server.trouble);
-  }
-  errors.insert(errors.end(), read_errors.begin(), read_errors.end());
-  errors.insert(errors.end(), servers.problems.begin(), servers.problems.end());
-  std::string text;
-  for (const std::string& error : errors) {
-    if (!text.contains(error)) {
-      text += " | " + error;
-    }
-  }
-  return text;
 }
 
 PackageViews package_views(const std::vector<LockStatus>& sights,

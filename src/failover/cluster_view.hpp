@@ -12,9 +12,6 @@
 
 namespace dexlock {
 
-// Hosts with a sign of life that `earlier`, moments ago, had not.
-void confirm(PackageViews& views, const PackageViews& earlier);
-
 // Of all packages that `sights` tells something about. Of one that was forgotten there are locks
 // without a word. `server_problems` can say how much of the wait after a failover remains.
 [[nodiscard]] PackageViews package_views(const std::vector<LockStatus>& sights,
@@ -27,10 +24,6 @@ struct LockObstacle {
 // Returns the reasons why no host can acquire a package's lock, apart from an ordinary holder.
 [[nodiscard]] std::vector<LockObstacle> lock_obstacles(
     const LockStatus& lock, const std::vector<std::string>& server_problems = {});
-
-// Returns the errors of the servers and `read_errors`, with " | " before each.
-[[nodiscard]] std::string server_errors(const ServersStatus& servers,
-                                        const std::vector<std::string>& read_errors = {});
 
 // Explains why these locks do not show whether the package is stopped or in maintenance. Returns an
 // empty string if they do.

@@ -24,7 +24,7 @@ teardown() {
   # The holder shows life: the next look says when.
   run --separate-stderr -64 on_host other dex-lock break job
   run --separate-stderr -64 on_host other dex-lock break job
-  [[ $stderr == *"no heartbeat seen by this host for"* ]]
+  [[ $stderr == *", last heartbeat "*" ago"* ]]
 }
 
 @test "what cannot be meant is refused and nothing is broken" {

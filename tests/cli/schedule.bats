@@ -371,6 +371,23 @@ hourly_at() { # TIME COMMAND [OPTION]...
 }
 
 # bats test_tags=plain
+@test "runs that were due during a snooze raise no warning after it" {
+  local sync=(dex-lock run --schedule '*/15 * * * *' sync -- test ! -e broken)
+  at_time '01-05 10:00:01' "${sync[@]}"
+  at_time '01-05 10:05:00' dex-lock once sync --snooze 1d
+  touch broken
+  run -1 at_time '01-05 10:15:01' "${sync[@]}"
+  rm broken
+  at_time '01-05 10:45:01' "${sync[@]}"
+  at_time '01-05 10:50:00' dex-lock once sync --snooze 0
+  run -0 at_time '01-05 10:53:00' dex-lock check --all --warnings
+  [[ $output != *snoozed* ]]
+  at_time '01-05 11:15:01' "${sync[@]}"
+  run -1 at_time '01-05 11:20:00' dex-lock check --all --warnings
+  [[ $output == *'sync: missed the run due '*' 11:00 '* ]]
+}
+
+# bats test_tags=plain
 @test "once stores a grace period, and a host that starts within it is silent" {
   local job=(dex-lock run --schedule @daily --grace 2h job -- true)
   run -64 dex-lock once job --grace 2h

@@ -46,6 +46,10 @@ END
   run -0 dex-lock check failover/web --patience 60
   [ "$output" = 'OK - failover/web: running on a' ]
   fires
+  dex-lock once healthy --reset
+  run -0 dex-lock check --all --warnings --patience 60
+  [ "$output" = 'OK - no lock has a schedule; failover/web: running on a' ]
+  dex-lock once healthy --schedule @yearly
   echo 'exit 9' >start-of-web-on-a
   kill "$(cat up-web-a)"
   eventually all_report web:down
@@ -55,8 +59,10 @@ END
   dex-lock check --all
   fires DexLockPackageDown
   shows 'class="bad">down<'
+  script -qec 'dex-lock show failover/web' /dev/null | grep 'Problem: no host runs this package'
   dex-lock once healthy --reset
-  run -3 dex-lock check --all --warnings
+  run -3 dex-lock check --all
+  run -1 dex-lock check --all --warnings
   [[ $output == *'no lock has a schedule'*'failover/web: no host runs this package'* ]]
   dex-lock once healthy --schedule @yearly
   dex-lock failover stop web

@@ -199,7 +199,7 @@ HttpReply Dashboard::metrics() const {
   }
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
           .fields = {},
-          .body = failover_metrics(look_->servers, look_->locks.locks, look_->jobs)};
+          .body = failover_metrics(*look_)};
 }
 
 void Dashboard::change(const HttpRequest& request, Answer answer) {

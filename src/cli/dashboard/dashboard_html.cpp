@@ -7,7 +7,6 @@
 
 #include "cli/dashboard/dashboard_request.hpp"
 #include "cli/dashboard/dashboard_sections.hpp"
-#include "cli/inspect/look_options.hpp"
 #include "cli/text/failover_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
@@ -18,17 +17,11 @@ namespace {
 constexpr std::chrono::seconds kRecent{1};
 constexpr std::chrono::seconds kOld{10};  // then the age is shown in red
 
-LockStatus listed_lock(const DashboardLook& look, const std::string& name) {
-  const auto found = std::ranges::find(look.locks.locks, name, &LockStatus::name);
-  return found == look.locks.locks.end() ? LockStatus{} : *found;
-}
-
-const char* servers_mark(const ServersStatus& servers) {
-  if (!servers.has_majority()) {
+const char* servers_mark(const SiteReading& site) {
+  if (!site.has_majority()) {
     return "bad";
   }
-  return std::ranges::any_of(problems_of_servers(servers), &SiteProblem::is_alert) ? "busy"
-                                                                                   : "good";
+  return std::ranges::any_of(problems_of_servers(site), &SiteProblem::is_alert) ? "busy" : "good";
 }
 
 std::string sections_html(const DashboardLook& look, const DashboardPage& page) {
@@ -40,10 +33,10 @@ std::string sections_html(const DashboardLook& look, const DashboardPage& page) 
   html += packages_html(look, filter);
   html += filter.empty() ? folded_section_html(free_locks) : section_html(free_locks);
   if (html.empty() && page.look != nullptr) {
-    html = fmt::format("<p id=\"none\">{}</p>\n",
-                       !look.locks.servers.has_majority()
-                           ? "The locks cannot be read from a majority of the servers."
-                       : filter.empty() ? "No locks found."
+    html =
+        fmt::format("<p id=\"none\">{}</p>\n",
+                    !look.doubt.empty() ? "The locks cannot be read from a majority of the servers."
+                    : filter.empty()    ? "No locks found."
                                         : "Nothing matches the filter.");
   }
   return section_html(problems_table(look, filter)) + html +
@@ -55,12 +48,15 @@ std::string sections_html(const DashboardLook& look, const DashboardPage& page) 
 std::string dashboard_html(const DashboardPage& page) {
   const DashboardLook none;
   const DashboardLook& look = page.look == nullptr ? none : *page.look;
-  const std::string verdict = page.look == nullptr
-                                  ? "Connecting to the lock servers."
-                                  : shown_message(shown_verdict(look.servers, look.store));
+  const std::string verdict =
+      page.look == nullptr ? "Connecting to the lock servers." : shown_message(look.verdict());
+  std::string site;
+  for (const ServerStatus& server : look.servers.servers) {
+    site += (site.empty() ? "" : ", ") + html_text(server.name);
+  }
   return fmt::format(
       R"(<!DOCTYPE html>
-<html lang="en"><head><meta charset="utf-8"><title>dex-lock</title>
+<html lang="en"><head><meta charset="utf-8"><title>dex-lock {11}</title>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
@@ -68,7 +64,7 @@ std::string dashboard_html(const DashboardPage& page) {
 <style nonce="{0}">
 {1}</style></head>
 <body><header><h1>dex-lock</h1><div id="state"><p id="verdict" class="{2}">{3}</p>
-<p id="age" role="status" class="{4}">{5}</p></div>
+<p><small id="site">{11}</small></p><p id="age" role="status" class="{4}">{5}</p></div>
 <form role="search"><input id="filter" type="search" name="q" value="{9}" maxlength="{10}"
  placeholder="Filter by lock, host or holder" aria-label="Filter" autocapitalize="none">
 </form></header>
@@ -77,14 +73,14 @@ std::string dashboard_html(const DashboardPage& page) {
 <script nonce="{0}">
 {8}</script></body></html>
 )",
-      page.nonce, dashboard_style(), page.look == nullptr ? "plain" : servers_mark(look.servers),
+      page.nonce, dashboard_style(), page.look == nullptr ? "plain" : servers_mark(look),
       html_text(verdict), page.look == nullptr || page.age > kOld ? "old" : "",
       page.look == nullptr ? "No data yet."
                            : fmt::format("Updated {}at {}.",
                                          page.age < kRecent ? "" : shown_time(page.age) + " ago, ",
                                          moment_html(look.at)),
       sections_html(look, page), page.token ? package_buttons_html(look, *page.token) : "",
-      dashboard_script(), html_text(page.filter), kDashboardFilterMax);
+      dashboard_script(), html_text(page.filter), kDashboardFilterMax, site);
 }
 
 std::string dashboard_json(const DashboardPage& page) {
@@ -94,7 +90,7 @@ std::string dashboard_json(const DashboardPage& page) {
   for (const auto& [name, history] : look.histories) {
     histories.push_back(JsonObject()
                             .add("name", name)
-                            .add_json("history", json_answer(history, listed_lock(look, name)))
+                            .add_json("history", json_answer(history, look.lock(name)))
                             .text());
   }
   std::vector<std::string> holds;
@@ -105,7 +101,7 @@ std::string dashboard_json(const DashboardPage& page) {
       holds.push_back(JsonObject()
                           .add("package", package)
                           .add("host", host_of_hold(hold.who))
-                          .add_json("hold", json_of(hold, listed_lock(look, lock_of(package))))
+                          .add_json("hold", json_of(hold, look.lock(lock_of(package))))
                           .text());
     }
   }
@@ -117,7 +113,8 @@ std::string dashboard_json(const DashboardPage& page) {
   object.add_json("status", json_answer(look.servers));
   object.add_json("history", json_array(histories));
   object.add_json("timeline", json_array(holds));
-  object.add_json("problems", page.look == nullptr ? "null" : site_problems_json(look.problems()));
+  object.add_json("problems",
+                  page.look == nullptr ? "null" : site_problems_json(site_problems(look)));
   return object.text() + '\n';
 }
 

@@ -112,14 +112,14 @@ std::string schedule_html(const DashboardLook& look, const LockStatus& lock,
   const auto line = [](const std::string& text) {
     return text.empty() ? "" : "<small>" + html_text(text) + "</small>";
   };
-  const StoredSchedule stored = look.job_facts.at(lock.name).schedule.value_or(StoredSchedule());
+  const StoredSchedule stored = look.jobs.facts_of(lock).schedule.value_or(StoredSchedule());
   std::string html = line(stored.expression + " (" + stored.zone + ')' +
                           (stored.grace ? ", grace period " + duration_text(*stored.grace) : ""));
   const std::string summary =
       job.due && !job.snooze && !job.is_moved ? schedule_summary(lock, *job.due, look.at) : "";
   html += line(summary);
   for (const SiteProblem& problem : problems) {
-    html += problem.text == summary ? "" : line(problem.text);
+    html += problem.kind == "late" || problem.text == summary ? "" : line(problem.text);
   }
   return html;
 }
@@ -129,7 +129,7 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
   const auto history = look.job_holds.find(lock.name);
   const std::vector<JobRun> runs =
       job.due
-          ? scheduled_job_runs(lock, look.job_facts.at(lock.name), *job.due, whole_seconds(look.at))
+          ? scheduled_job_runs(lock, look.jobs.facts_of(lock), *job.due, whole_seconds(look.at))
           : job_runs(lock,
                      history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second,
                      look.at);
@@ -155,7 +155,7 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
   std::vector<DueVerdict> missed;
   if (job.due) {  // The timeline reaches further back than the verdicts that the other parts need.
     const VerdictOptions options{.due_times = std::max(marks, kVerdictsMin)};
-    missed = missed_due_times(due_state(job.due->schedule, lock, look.job_facts.at(lock.name),
+    missed = missed_due_times(due_state(job.due->schedule, lock, look.jobs.facts_of(lock),
                                         whole_seconds(look.at), options),
                               runs);
   }

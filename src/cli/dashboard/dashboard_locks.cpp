@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "base/plural.hpp"
 #include "cli/dashboard/dashboard_sections.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
 
@@ -27,13 +27,6 @@ std::string closed_state(const std::string& closed) {
   return is_frozen(closed) ? "frozen" + closed.substr(kOnHold.size()) : closed;
 }
 
-std::string reserved_share(const Sharing& sharing) {
-  if (sharing.mode == Sharing::Mode::permits) {
-    return fmt::format("{} of {}", sharing.permits, plural(sharing.of, "permit"));
-  }
-  return sharing.mode == Sharing::Mode::shared ? "shared" : "exclusive";
-}
-
 bool is_lock_in_use(const LockStatus& lock) {
   return lock.is_held() || !lock.waiters.empty() || !lock.closed.empty();
 }
@@ -49,21 +42,29 @@ PageCell waiters_cell(const LockStatus& lock) {
 void add_used_lock(PageTable& table, const DashboardLook& look, const LockStatus& lock) {
   const std::string closed = closed_state(lock.closed);
   for (const HolderStatus& holder : lock.holders) {
-    const std::string state = holder.lapsed ? "lapsed" : "held";
-    table.rows.push_back(
-        {{lock.name},
-         {closed.empty() ? state : state + ", " + closed, holder.lapsed    ? "bad"
-                                                          : closed.empty() ? "good"
-                                                                           : "busy"},
-         {holder.who},
-         held_since(look, lock, holder.token),
-         {std::to_string(holder.token)},
-         waiters_cell(lock)});
+    const LockFacts& facts = look.jobs.facts_of(lock);
+    const auto silence = facts.life_of(holder).silence;
+    const std::string state = !look.doubt.empty() ? "unknown" : holder.lapsed ? "lapsed" : "held";
+    const bool is_usual = state == "held" && closed.empty() && silence <= holder.timeout;
+    table.rows.push_back({{lock.name},
+                          {closed.empty() ? state : state + ", " + closed, state == "lapsed" ? "bad"
+                                                                           : is_usual ? "good"
+                                                                                      : "busy"},
+                          {holder.who},
+                          held_since(look, lock, holder.token),
+                          {silence ? silence_text(holder, facts) + " ago" : ""},
+                          {std::to_string(holder.token)},
+                          waiters_cell(lock)});
   }
   if (!lock.is_held()) {
     const std::string state = lock.is_reserved() ? "reserved" : "awaited";
-    table.rows.push_back(
-        {{lock.name}, {closed.empty() ? state : closed, "busy"}, {}, {}, {}, waiters_cell(lock)});
+    table.rows.push_back({{lock.name},
+                          {closed.empty() ? state : closed, "busy"},
+                          {},
+                          {},
+                          {},
+                          {},
+                          waiters_cell(lock)});
   }
 }
 
@@ -72,7 +73,7 @@ void add_used_lock(PageTable& table, const DashboardLook& look, const LockStatus
 PageTable used_locks_table(const DashboardLook& look, const DashboardFilter& filter) {
   PageTable table{.id = "locks",
                   .title = "Locks in use",
-                  .heads = {"Lock", "State", "Holder", "Since", "Token", "Waiting"},
+                  .heads = {"Lock", "State", "Holder", "Since", "Heartbeat", "Token", "Waiting"},
                   .counts_names = true};
   for (const bool blocks_clients : {true, false}) {
     for (const LockStatus& lock : look.locks.locks) {
@@ -117,7 +118,8 @@ PageTable reservations_table(const DashboardLook& look, const DashboardFilter& f
              {one.key, ""},
              {one.who, ""},
              {one.note, ""},
-             {reserved_share(one.sharing), ""},
+             {one.sharing.mode == Sharing::Mode::exclusive ? "exclusive"
+                                                           : sharing_remark(one.sharing, "", "")},
              moment_cell(unix_time_of(one.since)),
              one.until ? moment_cell(unix_time_of(*one.until)) : PageCell{"no end", ""}});
       }

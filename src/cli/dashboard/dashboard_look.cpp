@@ -7,14 +7,10 @@
 #include "cli/dashboard/job_runs.hpp"
 #include "client/host/who_text.hpp"
 #include "failover/rules/package_records.hpp"
-#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
 
-using std::chrono::milliseconds;
-
-constexpr milliseconds kMoment{5'000};  // a sign of life since the last look counts as one of now
 constexpr std::size_t kWatchedFiltersMax = 8;
 constexpr std::chrono::minutes kWatchedFilterLifetime{1};
 constexpr std::size_t kHistoriesMax = 500;  // locks that are looked up
@@ -73,27 +69,12 @@ bool DashboardWatch::wait() {
 
 void DashboardWatch::look_once() {
   auto look = std::make_shared<DashboardLook>();
-  look->servers = inspector_->servers();
-  look->store = inspector_->store_facts();
-  if (auto locks = inspector_->locks("*")) {
-    look->locks = std::move(*locks);
-    look->job_facts = inspector_->job_facts();
-    look->jobs = JobStates(look->locks.locks, look->job_facts, wall_time());
-  }
-  if (over_) {
-    return;
-  }
-  look->packages = package_views(look->locks.locks, look->locks.servers.problems);
+  static_cast<SiteReading&>(*look) = *read_site(*inspector_, {.tests_servers = true});
   read_histories(*look);
   if (over_) {
     return;
   }
-  look->at =
-      std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   look->when = std::chrono::steady_clock::now();
-  if (before_ != nullptr && look->when - before_->when < kMoment) {
-    confirm(look->packages, before_->packages);
-  }
   before_ = look;
   told_(std::move(look));
 }

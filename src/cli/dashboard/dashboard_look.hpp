@@ -17,29 +17,14 @@
 
 #include "cli/dashboard/dashboard_histories.hpp"
 #include "cli/inspect/problems.hpp"
-#include "cli/jobs/job_state.hpp"
-#include "client/admin/job_inspector.hpp"
-#include "dexlock/inspection.hpp"
-#include "failover/cluster_view.hpp"
 #include "os/mutex.hpp"
 
 namespace dexlock {
 
-struct DashboardLook {
-  std::chrono::milliseconds at{};  // since 1970
+struct DashboardLook : SiteReading {
   std::chrono::steady_clock::time_point when;
-  ServersStatus servers;
-  StoreFacts store;
-  LocksStatus locks;
-  JobFactsByLock job_facts;
-  JobStates jobs;
-  PackageViews packages;
   std::map<std::string, HistoryStatus> histories;  // by lock: those of packages, and held ones
   std::map<std::string, std::vector<HoldStatus>> job_holds;  // These jobs are on an open page.
-
-  [[nodiscard]] SiteProblems problems() const {
-    return site_problems(servers, locks.locks, jobs, packages, at);
-  }
 };
 
 class DashboardWatch {

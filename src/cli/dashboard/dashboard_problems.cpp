@@ -38,7 +38,7 @@ PageTable problems_table(const DashboardLook& look, const DashboardFilter& filte
       matching_locks.insert(lock.name);
     }
   }
-  for (const SiteProblem& problem : look.problems()) {
+  for (const SiteProblem& problem : site_problems(look)) {
     if (filter.empty() || problem.subject == SiteProblem::Subject::server ||
         (problem.subject == SiteProblem::Subject::job
              ? matching_locks.contains(problem.name)
@@ -49,10 +49,6 @@ PageTable problems_table(const DashboardLook& look, const DashboardFilter& filte
                             {std::string(problem.is_alert() ? problem.severity_word() : "none")},
                             message_cell(problem.text)});
     }
-  }
-  for (const std::string& error : look.locks.troubles) {
-    table.rows.push_back(
-        {{"Lock servers"}, {"server"}, {"read error", "busy"}, {"none"}, message_cell(error)});
   }
   return table;
 }

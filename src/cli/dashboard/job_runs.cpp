@@ -8,7 +8,6 @@
 
 #include "cli/dashboard/dashboard_look.hpp"
 #include "cli/jobs/job_state.hpp"
-#include "cli/text/last_run_text.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {
@@ -108,7 +107,7 @@ JobSelection select_jobs(const std::vector<LockStatus>& locks, const DashboardFi
     if (states.is_job(lock) && filter.matches(lock)) {
       const JobState& job = states.of(lock);
       ranked.emplace_back(!filter.is_exactly(lock.name), states.rank(lock),
-                          !job.is_scheduled && lock.last_token <= 1, !has_failed_run(lock),
+                          !job.is_scheduled && lock.last_token <= 1, !states.has_failed(lock),
                           ~lock.last_token, &lock);
       scheduled += job.is_scheduled ? 1 : 0;
     }

@@ -8,7 +8,8 @@
 #include <chrono>
 #include <utility>
 
-#include "cli/inspect/look_options.hpp"
+#include "base/try.hpp"
+#include "cli/inspect/site_reading.hpp"
 #include "cli/text/failover_text.hpp"
 #include "client/api/server_condition.hpp"
 #include "failover/control_change.hpp"
@@ -51,31 +52,17 @@ auto open_package_inspector() {
 }
 
 // `package`: empty for all.
-Result<PackagesSight> look(JobInspector& inspector, const std::string& package) {
-  const auto sights = inspector.locks(lock_of(package) + '*');
-  if (!sights) {
-    return std::unexpected(sights.error());
+Result<SiteReading> look(const std::string& package, SiteQuery query) {
+  TRY_ASSIGN(const auto inspector, open_package_inspector());
+  query.pattern = lock_of(package) + '*';
+  TRY_ASSIGN(auto site, read_site(*inspector, query));
+  site.doubt += site.doubt.empty() ? "" : site.errors();
+  if (site.doubt.empty() && !package.empty()) {
+    site.doubt = why_control_is_unknown(site.locks.locks, package);
   }
-  PackagesSight sight{.packages = package_views(sights->locks, sights->servers.problems)};
-  if (!sights->servers.has_majority()) {
-    sight.doubt = shown_verdict(sights->servers, inspector.store_facts()) +
-                  server_errors(sights->servers, sights->troubles);
-  }
-  if (sight.doubt.empty() && !package.empty()) {
-    sight.doubt = why_control_is_unknown(sights->locks, package);
-  }
-  for (const LockStatus& lock : sights->locks) {
-    const std::string rest = lock.name.substr(lock_of("").size());
-    const std::string name = rest.substr(0, rest.find('/'));
-    if (package.empty() && lock.name == control_of(name)) {
-      if (std::string why = why_control_is_unknown(sights->locks, name); !why.empty()) {
-        sight.migrations.push_back(std::move(why));
-      }
-    }
-  }
-  std::erase_if(sight.packages,
+  std::erase_if(site.packages,
                 [&](const auto& view) { return !package.empty() && view.first != package; });
-  return sight;
+  return site;
 }
 
 // The exact name of the host that `named` means, which may have other letter case and a domain; or
@@ -107,49 +94,29 @@ bool would_stay(const PackageView& view, const std::string& to) {
          });
 }
 
-bool all_confirmed(const PackageViews& views) {
-  return std::ranges::all_of(views, [](const auto& view) {
-    return std::ranges::all_of(view.second.hosts,
-                               [](const HostView& host) { return host.confirmed || !host.alive; });
-  });
-}
-
 }  // namespace
 
 Result<PackageViews> look_at_packages(const std::string& package) {
-  const auto inspector = open_package_inspector();
-  if (!inspector) {
-    return std::unexpected(inspector.error());
-  }
-  auto sight = look(**inspector, package);
-  if (!sight) {
-    return std::unexpected(sight.error());
-  }
-  return sight->doubt.empty() ? Result<PackageViews>(std::move(sight->packages))
-                              : fail(Errc::no_quorum, sight->doubt);
+  TRY_ASSIGN(auto sight, look(package, {.is_report = false}));
+  return sight.doubt.empty() ? Result<PackageViews>(std::move(sight.packages))
+                             : fail(Errc::no_quorum, sight.doubt);
 }
 
-Result<PackagesSight> watch_packages(const std::string& package) {
-  const auto inspector = open_package_inspector();
-  if (!inspector) {
-    return std::unexpected(inspector.error());
-  }
-  const auto begun = Clock::now();
-  const auto first = look(**inspector, package);
-  auto sight = first;
-  const auto until = Clock::now() + kConfirmLimit;
-  const bool is_slow = until - begun > 2 * kConfirmLimit;
-  while (sight && sight->doubt.empty() && !is_slow && !all_confirmed(sight->packages) &&
-         Clock::now() < until) {
-    (*inspector)->wait(kConfirmPause);
-    auto again = look(**inspector, package);
-    if (!again) {
-      break;
-    }
-    confirm(again->packages, first->packages);
-    sight = std::move(again);
-  }
-  return sight;
+Result<SiteReading> watch_packages(const std::string& package, bool is_report) {
+  // A host that only wall clocks declare dead can still prove them wrong.
+  const auto awaits_heartbeat = [&](const SiteReading& site) {
+    return std::ranges::any_of(site.packages, [&](const auto& view) {
+      return (package.empty() || view.first == package) &&
+             std::ranges::any_of(view.second.hosts, [&](const HostView& host) {
+               return !host.confirmed && !host.is_blocked &&
+                      site.undecided.contains(report_of(view.first, host.name));
+             });
+    });
+  };
+  return look(package, {.is_report = is_report,
+                        .awaits_heartbeat = awaits_heartbeat,
+                        .watch_time = kConfirmLimit,
+                        .watch_until = Clock::now() + 2 * kConfirmLimit});
 }
 
 Result<PackageView> look_at_package(const std::string& package) {
@@ -162,20 +129,13 @@ Result<PackageView> look_at_package(const std::string& package) {
   return view;
 }
 
-Result<StoreSurvey> survey_store() {
-  const auto inspector = open_package_inspector();
-  if (!inspector) {
-    return std::unexpected(inspector.error());
+Result<SiteReading> survey_store() {
+  TRY_ASSIGN(const auto inspector, open_package_inspector());
+  TRY_ASSIGN(auto site, read_site(*inspector, {.pattern = lock_of("*"), .is_report = false}));
+  if (site.doubt.empty()) {
+    site.servers = inspector->servers();
   }
-  auto packages = (*inspector)->locks(lock_of("*"));
-  if (!packages) {
-    return std::unexpected(packages.error());
-  }
-  StoreSurvey survey{.packages = std::move(*packages), .facts = (*inspector)->store_facts()};
-  if (survey.packages.servers.has_majority()) {
-    survey.probe = (*inspector)->servers();
-  }
-  return survey;
+  return site;
 }
 
 Result<void> want_running(const std::string& package, Running running) {
@@ -238,7 +198,7 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
 }
 
 Result<void> forget_package(const std::string& package) {
-  auto sight = watch_packages(package);
+  auto sight = watch_packages(package, /*is_report=*/false);
   if (!sight || !sight->doubt.empty()) {
     return sight ? fail(Errc::no_quorum, sight->doubt) : std::unexpected(sight.error());
   }

@@ -21,18 +21,12 @@ enum class Maintenance { off, on };
 // Of one package, or of all. no_quorum: what can be seen may be old.
 [[nodiscard]] Result<PackageViews> look_at_packages(const std::string& package = "");
 
-struct PackagesSight {
-  PackageViews packages;
-  std::string doubt;  // why this may be old: there is no majority; or empty
-  std::vector<std::string>
-      migrations{};  // Each entry explains why a package's settings are unknown.
-};
 // Looks again for a moment, until all hosts that seem to be there have given a sign of life. Where
-// a lock server is slow, only once.
-[[nodiscard]] Result<PackagesSight> watch_packages(const std::string& package);
+// a lock server is slow, only once. SiteQuery explains `is_report`.
+[[nodiscard]] Result<SiteReading> watch_packages(const std::string& package, bool is_report);
 [[nodiscard]] Result<PackageView> look_at_package(const std::string& package);
-// Reads the locks of all packages, and makes the test write of `dex-lock status`.
-[[nodiscard]] Result<StoreSurvey> survey_store();
+// Reads the locks of all packages. With a majority, it also makes the write test.
+[[nodiscard]] Result<SiteReading> survey_store();
 
 // Stored for all hosts; what comes of it is seen by looking. Errors: those of change_control().
 [[nodiscard]] Result<void> want_running(const std::string& package, Running running);

@@ -20,7 +20,6 @@
 #include "cli/args/parse.hpp"
 #include "cli/failover/failover_change.hpp"
 #include "cli/failover/metrics_command.hpp"
-#include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/failover_text.hpp"
 #include "cli/text/shown_text.hpp"
@@ -299,10 +298,9 @@ int forget(const FailoverOptions& options) {
 
 // --- what there is
 
-// Returns nothing without a majority, because the servers' replies may then be out of date.
-std::optional<PackageViews> surveyed_views(const Result<StoreSurvey>& survey) {
-  return survey && survey->probe ? std::optional(package_views(survey->packages.locks))
-                                 : std::nullopt;
+// Returns null without a majority, because the servers' replies may then be out of date.
+const PackageViews* surveyed_views(const Result<SiteReading>& survey) {
+  return survey && survey->doubt.empty() ? &survey->packages : nullptr;
 }
 
 // Returns the packages that are configured on this host and should be running, but are not.
@@ -324,7 +322,6 @@ void explain_idle_packages(const std::vector<std::string>& names) {
     return;
   }
   const auto survey = survey_store();
-  const auto views = surveyed_views(survey);
   for (const std::string& name : names) {
     const auto settings = read_package(name);
     if (!settings) {
@@ -332,7 +329,7 @@ void explain_idle_packages(const std::vector<std::string>& names) {
       continue;
     }
     for (const auto& problems : {check_store(*settings, survey ? &*survey : nullptr).problems,
-                                 unmet_dependencies(*settings, views ? &*views : nullptr)}) {
+                                 unmet_dependencies(*settings, surveyed_views(survey))}) {
       for (const std::string& problem : problems) {
         complain("package " + name + ": " + problem);
       }
@@ -343,15 +340,23 @@ void explain_idle_packages(const std::vector<std::string>& names) {
 // Without a majority people see what the other lock servers know; programs, which might take it for
 // the truth, do not.
 int show_status(const FailoverOptions& options) {
-  const auto sight = watch_packages(options.names.empty() ? "" : options.names.front());
+  const auto sight =
+      watch_packages(options.names.empty() ? "" : options.names.front(), /*is_report=*/true);
   if (!sight) {
     return failed_by(sight.error());
   }
-  for (const std::string& migration : sight->migrations) {
-    complain("warning: this status may be wrong, because " + migration);
+  bool is_migrating = false;
+  for (const LockStatus& lock : sight->locks.locks) {
+    const std::string rest = lock.name.substr(lock_of("").size());
+    const std::string name = rest.substr(0, rest.find('/'));
+    if (options.names.empty() && lock.name == control_of(name)) {
+      if (const auto why = why_control_is_unknown(sight->locks.locks, name); !why.empty()) {
+        complain("warning: this status may be wrong, because " + why);
+        is_migrating = true;
+      }
+    }
   }
-  if (sight->doubt.empty() && sight->packages.empty() && sight->migrations.empty() &&
-      !options.json) {
+  if (sight->doubt.empty() && sight->packages.empty() && !is_migrating && !options.json) {
     complain(fmt::format("no supervisor for {} has reported yet; start one on each host with {} {}",
                          options.names.empty() ? "any package" : options.names.front(),
                          "dex-lock failover run",
@@ -385,9 +390,8 @@ int list_packages() {
   return print(text);
 }
 
-PackageFindings all_findings(const PackageSettings& settings, const Result<StoreSurvey>& survey) {
-  const auto views = surveyed_views(survey);
-  PackageFindings all = check_package(settings, views ? &*views : nullptr, short_host_name());
+PackageFindings all_findings(const PackageSettings& settings, const Result<SiteReading>& survey) {
+  PackageFindings all = check_package(settings, surveyed_views(survey), short_host_name());
   const PackageFindings store = check_store(settings, survey ? &*survey : nullptr);
   all.problems.insert(all.problems.end(), store.problems.begin(), store.problems.end());
   all.notes.insert(all.notes.end(), store.notes.begin(), store.notes.end());
@@ -435,11 +439,10 @@ int check_packages(const FailoverOptions& options) {
       status = std::max(status, print(text));
     }
   }
-  if (!survey || !survey->probe) {
-    std::string why =
-        survey ? shown_verdict(survey->packages.servers, survey->facts) : survey.error().text;
-    if (survey && !survey->facts.rejects_client && !survey->facts.denies_listing) {
-      why += server_errors(survey->packages.servers, survey->packages.troubles);
+  if (surveyed_views(survey) == nullptr) {
+    std::string why = survey ? survey->doubt : survey.error().text;
+    if (survey && !survey->store.rejects_client && !survey->store.denies_listing) {
+      why += survey->errors();
     }
     complain(
         "cannot compare the settings with those of the other hosts, or check the packages' locks "

@@ -6,14 +6,11 @@
 #include <ctime>
 #include <functional>
 #include <set>
-#include <tuple>
 
 #include "cli/failover/job_metrics.hpp"
 #include "cli/inspect/problems.hpp"
 #include "cli/text/shown_text.hpp"
-#include "failover/cluster_view.hpp"
 #include "failover/rules/package_records.hpp"
-#include "os/wall_time.hpp"
 #include "server/metrics_writer.hpp"
 
 namespace dexlock {
@@ -35,12 +32,7 @@ std::vector<const LockStatus*> exported_locks(const std::vector<LockStatus>& loc
                            lock.name.starts_with(packages) || jobs.of(lock).is_scheduled;
     (is_in_use ? exported : unused).push_back(&lock);
   }
-  std::ranges::sort(unused, [&](const LockStatus* a, const LockStatus* b) {
-    const int rank_of_a = jobs.rank(*a);
-    const int rank_of_b = jobs.rank(*b);
-    return std::tie(rank_of_a, b->last_token, a->name) <
-           std::tie(rank_of_b, a->last_token, b->name);
-  });
+  sort_by_rank(unused, jobs);
   unused.resize(std::min(unused.size(), kFreeLocksExportedMax));
   exported.insert(exported.end(), unused.begin(), unused.end());
   std::ranges::sort(exported, {}, &LockStatus::name);
@@ -113,12 +105,12 @@ class FailoverMetrics {
     out_.single("locks_omitted", MetricKind::gauge,
                 "Number of free locks that have no series of their own.",
                 all.size() - locks.size());
-    of_locks("lock_held", "1 if the lock is held and its lease has not expired.", locks,
-             [](const LockStatus& lock) {
-               return std::ranges::all_of(lock.holders, &HolderStatus::lapsed) ? 0 : 1;
-             });
-    of_locks("lock_waiters", "Number of waiters in the lock's queue.", locks,
-             [](const LockStatus& lock) { return lock.waiter_count(); });
+    write_lock_gauge(out_, "lock_held", "1 if the lock is held and its lease has not expired.",
+                     locks, [](const LockStatus* lock) {
+                       return std::ranges::all_of(lock->holders, &HolderStatus::lapsed) ? 0 : 1;
+                     });
+    write_lock_gauge(out_, "lock_waiters", "Number of waiters in the lock's queue.", locks,
+                     [](const LockStatus* lock) { return lock->waiter_count(); });
     write_reservation_metrics(out_, all);
     write_job_metrics(out_, all, jobs);
   }
@@ -178,29 +170,18 @@ class FailoverMetrics {
     }
   }
 
-  template <class Value>
-  void of_locks(std::string_view name, std::string_view help,
-                const std::vector<const LockStatus*>& locks, Value value) {
-    out_.begin(name, MetricKind::gauge, help);
-    for (const LockStatus* lock : locks) {
-      out_.sample("", metric_labels({{"lock", label_text(lock->name)}}), value(*lock));
-    }
-  }
-
   const PackageViews& views_;
   MetricsWriter out_;
 };
 
 }  // namespace
 
-std::string failover_metrics(const ServersStatus& servers, const std::vector<LockStatus>& locks,
-                             const JobStates& jobs) {
-  const PackageViews views = package_views(locks);
-  FailoverMetrics metrics(views);
+std::string failover_metrics(const SiteReading& site) {
+  FailoverMetrics metrics(site.packages);
   metrics.write_packages();
-  metrics.write_servers(servers);
-  metrics.write_locks(locks, jobs);
-  metrics.write_problems(site_problems(servers, locks, jobs, views, wall_time()));
+  metrics.write_servers(site.servers);
+  metrics.write_locks(site.locks.locks, site.jobs);
+  metrics.write_problems(site_problems(site));
   return metrics.take();
 }
 

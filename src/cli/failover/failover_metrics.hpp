@@ -4,15 +4,11 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
-#include "cli/jobs/job_state.hpp"
-#include "dexlock/inspection.hpp"
+#include "cli/inspect/site_reading.hpp"
 
 namespace dexlock {
 
-[[nodiscard]] std::string failover_metrics(const ServersStatus& servers,
-                                           const std::vector<LockStatus>& locks,
-                                           const JobStates& jobs = {});
+[[nodiscard]] std::string failover_metrics(const SiteReading& site);
 
 }  // namespace dexlock

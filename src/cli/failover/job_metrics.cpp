@@ -6,62 +6,36 @@
 #include <string_view>
 #include <tuple>
 
-#include "cli/jobs/job_state.hpp"
 #include "cli/jobs/verdict_text.hpp"
-#include "cli/text/last_run_text.hpp"
-#include "cli/text/shown_text.hpp"
 
 namespace dexlock {
 namespace {
-
-struct ExportedJob {
-  const LockStatus* lock;
-  const LastJob* run;  // This is null if the first run crashed or is still running.
-  int rank;
-  RunResult result;
-};
-
-struct ExportedReservations {
-  const LockStatus* lock;
-  std::chrono::system_clock::time_point oldest;
-};
 
 double unix_seconds(std::chrono::system_clock::time_point time) {
   const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
   return std::chrono::duration<double>(since_1970).count();
 }
 
-template <class Entry, class Value>
-void write_lock_gauge(MetricsWriter& out, std::string_view name, std::string_view help,
-                      const std::vector<Entry>& entries, Value value) {
-  out.begin(name, MetricKind::gauge, help);
-  for (const Entry& entry : entries) {
-    out.sample("", metric_labels({{"lock", shown_text(entry.lock->name, true)}}), value(entry));
-  }
-}
-
-void write_schedule_metrics(MetricsWriter& out, std::vector<ExportedJob> jobs,
-                            const JobStates& states) {
+void write_schedule_metrics(MetricsWriter& out, LockRefs jobs, const JobStates& states) {
   write_lock_gauge(out, "job_deadline_time_seconds",
                    "Unix time after which a scheduled job is late, or 0 if its schedule cannot be "
                    "evaluated.",
-                   jobs, [&](const ExportedJob& job) {
-                     const JobState& state = states.of(*job.lock);
+                   jobs, [&](const LockStatus* job) {
+                     const JobState& state = states.of(*job);
                      const bool is_known = state.due && (state.is_late() || state.problem.empty());
                      return is_known ? state.due->deadline.time_since_epoch().count() : 0;
                    });
-  std::erase_if(jobs, [&](const ExportedJob& job) { return !states.of(*job.lock).due; });
-  write_lock_gauge(out, "job_missed_runs",
-                   "Number of due times that were missed in the last 70 minutes.", jobs,
-                   [&](const ExportedJob& job) {
-                     return std::ranges::count_if(states.of(*job.lock).due->verdicts,
-                                                  &DueVerdict::is_recent_miss);
-                   });
+  std::erase_if(jobs, [&](const LockStatus* job) { return !states.of(*job).due; });
+  write_lock_gauge(
+      out, "job_missed_runs", "Number of due times that were missed in the last 70 minutes.", jobs,
+      [&](const LockStatus* job) {
+        return std::ranges::count_if(states.of(*job).due->verdicts, &DueVerdict::is_recent_miss);
+      });
   out.begin("job_verdict", MetricKind::gauge,
             "1 for the verdict of the latest missed due time if it is recent or the job is late, "
             "and otherwise of the latest due time.");
-  for (const ExportedJob& job : jobs) {
-    const DueState& state = *states.of(*job.lock).due;
+  for (const LockStatus* job : jobs) {
+    const DueState& state = *states.of(*job).due;
     const auto misses = state.settled_misses();
     const DueVerdict* verdict =
         state.is_late || misses.empty() ? state.verdict_for(state.due) : misses.back();
@@ -78,7 +52,7 @@ void write_schedule_metrics(MetricsWriter& out, std::vector<ExportedJob> jobs,
     const std::string status =
         failure.result == RunResult::failed ? std::to_string(failure.exit_status) : "";
     out.sample("",
-               metric_labels({{"lock", shown_text(job.lock->name, true)},
+               metric_labels({{"lock", shown_text(job->name, true)},
                               {"verdict", verdict_word(shown)},
                               {"host", shown_text(failure.host, true)},
                               {"exit_status", status}}),
@@ -102,25 +76,26 @@ void write_snooze_metrics(MetricsWriter& out, const std::vector<LockStatus>& loc
 
 }  // namespace
 
+// Earlier versions do not mark a job as repeated, but such a job usually has a higher token.
+void sort_by_rank(LockRefs& locks, const JobStates& states) {
+  std::ranges::sort(locks, {}, [&](const LockStatus* lock) {
+    return std::tuple(states.rank(*lock), ~lock->last_token, std::string_view(lock->name));
+  });
+}
+
 void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
                        const JobStates& states) {
-  std::vector<ExportedJob> jobs;
-  std::vector<ExportedJob> scheduled;
+  LockRefs jobs;
+  LockRefs scheduled;
   for (const LockStatus& lock : locks) {
     if (states.is_job(lock)) {
-      const JobState& job = states.of(lock);
-      jobs.push_back({&lock, lock.last_run ? &*lock.last_run : nullptr, states.rank(lock),
-                      job.is_scheduled ? job.ended.result : latest_ended_run(lock).result});
+      jobs.push_back(&lock);
     }
     if (states.of(lock).is_scheduled && !states.of(lock).is_moved) {
-      scheduled.push_back(jobs.back());
+      scheduled.push_back(&lock);
     }
   }
-  // Earlier versions do not mark a job as repeated, but such a job usually has a higher token.
-  std::ranges::sort(jobs, [](const ExportedJob& a, const ExportedJob& b) {
-    return std::tie(a.rank, b.lock->last_token, a.lock->name) <
-           std::tie(b.rank, a.lock->last_token, b.lock->name);
-  });
+  sort_by_rank(jobs, states);
   write_schedule_metrics(out, scheduled, states);
   write_snooze_metrics(out, locks, states);
   const std::size_t exported = std::min(jobs.size(), scheduled.size() + kJobsExportedMax);
@@ -130,53 +105,53 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
   write_lock_gauge(
       out, "job_last_success_time_seconds",
       "Unix time at which the last successful run ended, or 0 if none has succeeded.", jobs,
-      [](const ExportedJob& job) {
-        return job.run == nullptr ? 0 : job.run->last_success.transform(unix_seconds).value_or(0);
+      [](const LockStatus* job) {
+        return !job->last_run ? 0 : job->last_run->last_success.transform(unix_seconds).value_or(0);
       });
   write_lock_gauge(out, "job_last_run_failed",
                    "1 if the latest run failed, crashed, was interrupted or lost its lock.", jobs,
-                   [](const ExportedJob& job) {
-                     return job.result == RunResult::none || job.result == RunResult::succeeded ? 0
-                                                                                                : 1;
-                   });
+                   [&](const LockStatus* job) { return states.has_failed(*job) ? 1 : 0; });
   write_lock_gauge(out, "job_last_run_crashed",
                    "1 if the latest run stopped renewing its lease without releasing the lock.",
-                   jobs,
-                   [](const ExportedJob& job) { return job.result == RunResult::crashed ? 1 : 0; });
-  std::erase_if(jobs, [](const ExportedJob& job) { return job.run == nullptr; });
+                   jobs, [&](const LockStatus* job) {
+                     return states.ended_run(*job).result == RunResult::crashed ? 1 : 0;
+                   });
+  std::erase_if(jobs, [](const LockStatus* job) { return !job->last_run; });
   write_lock_gauge(out, "job_last_run_exit_status",
                    "Exit status of the last run that stored an outcome.", jobs,
-                   [](const ExportedJob& job) { return job.run->outcome.exit_status; });
-  write_lock_gauge(out, "job_last_run_start_time_seconds",
-                   "Unix time at which the last run that stored an outcome started.", jobs,
-                   [](const ExportedJob& job) { return unix_seconds(job.run->outcome.started); });
+                   [](const LockStatus* job) { return job->last_run->outcome.exit_status; });
+  write_lock_gauge(
+      out, "job_last_run_start_time_seconds",
+      "Unix time at which the last run that stored an outcome started.", jobs,
+      [](const LockStatus* job) { return unix_seconds(job->last_run->outcome.started); });
   write_lock_gauge(out, "job_last_run_duration_seconds",
                    "Duration of the last run that stored an outcome.", jobs,
-                   [](const ExportedJob& job) {
-                     return std::chrono::duration<double>(job.run->outcome.duration).count();
+                   [](const LockStatus* job) {
+                     return std::chrono::duration<double>(job->last_run->outcome.duration).count();
                    });
 }
 
 void write_reservation_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks) {
-  std::vector<ExportedReservations> reserved;
+  const auto oldest = [](const LockStatus* lock) {
+    return std::ranges::min_element(lock->reservations, {}, &LockReservation::since)->since;
+  };
+  LockRefs reserved;
   for (const LockStatus& lock : locks) {
     if (lock.is_reserved()) {
-      const auto oldest = std::ranges::min_element(lock.reservations, {}, &LockReservation::since);
-      reserved.push_back({&lock, oldest->since});
+      reserved.push_back(&lock);
     }
   }
   out.single("locks_reserved", MetricKind::gauge, "Number of locks that are reserved.",
              reserved.size());
   // The oldest reservations are the ones that are most likely to have been forgotten.
-  std::ranges::sort(reserved, [](const ExportedReservations& a, const ExportedReservations& b) {
-    return std::tie(a.oldest, a.lock->name) < std::tie(b.oldest, b.lock->name);
-  });
+  std::ranges::sort(reserved, {},
+                    [&](const LockStatus* lock) { return std::pair(oldest(lock), lock); });
   reserved.resize(std::min(reserved.size(), kReservedLocksExportedMax));
   write_lock_gauge(out, "lock_reservations", "Number of reservations of the lock.", reserved,
-                   [](const ExportedReservations& one) { return one.lock->reservations.size(); });
+                   [](const LockStatus* lock) { return lock->reservations.size(); });
   write_lock_gauge(out, "lock_reserved_since_time_seconds",
                    "Unix time at which the lock's oldest reservation was made.", reserved,
-                   [](const ExportedReservations& one) { return unix_seconds(one.oldest); });
+                   [&](const LockStatus* lock) { return unix_seconds(oldest(lock)); });
 }
 
 }  // namespace dexlock

@@ -4,12 +4,9 @@
 
 #include "cli/args/parse.hpp"
 #include "cli/failover/failover_metrics.hpp"
-#include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
-#include "client/admin/job_inspector.hpp"
 #include "dexlock/exit_status.hpp"
-#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -23,35 +20,23 @@ int print_metrics(std::chrono::milliseconds watch) {
   if (!inspector) {
     return failed_by(inspector.error());
   }
-  (*inspector)->detect_silent_packages();
-  const ServersStatus servers = (*inspector)->servers();
-  auto locks = (*inspector)->locks("*");
-  if (locks && watch.count() > 0) {
-    const auto deadline = std::chrono::steady_clock::now() + watch;
-    for (const LockStatus& lock : locks->locks) {
-      static_cast<void>(watch_heartbeats(**inspector, lock, deadline));
-    }
-    // One holder may have used up all of the time, while others have lapsed.
-    locks = (*inspector)->locks("*");
-  }
-  if (!locks) {
-    return failed_by(locks.error());
-  }
-  const JobStates jobs(locks->locks, (*inspector)->job_facts(), wall_time());
-  return print(failover_metrics(servers, locks->locks, jobs));
+  const auto awaits_heartbeat = [](const SiteReading& site) { return !site.undecided.empty(); };
+  return print(failover_metrics(*read_site(
+      **inspector,
+      {.tests_servers = true, .awaits_heartbeat = awaits_heartbeat, .watch_time = watch})));
 }
 
 int metrics_command(std::span<const std::string> words) {
   CLI::App app(
       "Prints Prometheus metrics for jobs, locks, lock servers and failover packages, even if no "
       "majority of the servers is reachable. It detects a crashed job by comparing heartbeats with "
-      "those that an earlier call saved on this host.",
+      "those that an earlier call saved on this host, or five minutes later without them.",
       "dex-lock metrics");
   app.group("Inspect locks");
   app.footer(R"(examples:
   # write metrics for the node_exporter textfile collector
   dex-lock metrics > dexlock.new && mv dexlock.new dexlock.prom
-  # detect crashes from a new container, which has no saved heartbeats
+  # detect crashes sooner from a new container, which has no saved heartbeats
   dex-lock metrics --observe 1m
 )");
   std::string watch_text = "0";

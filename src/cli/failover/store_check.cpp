@@ -17,22 +17,22 @@ namespace {
 
 using std::chrono::milliseconds;
 
-void check_store_access(const StoreSurvey& survey, PackageFindings& findings) {
-  const LocksStatus& packages = survey.packages;
-  if (survey.facts.denies_listing) {
+void check_store_access(const SiteReading& survey, PackageFindings& findings) {
+  const LocksStatus& packages = survey.locks;
+  if (survey.store.denies_listing) {
     findings.problems.push_back(
         "the package cannot start on this host, because its supervisor may not list the locks" +
         server_errors(packages.servers, packages.troubles) +
         " | give this host access to all locks");
-  } else if (survey.facts.rejects_client) {
+  } else if (survey.store.rejects_client) {
     findings.problems.push_back(
         "the package cannot start on this host, because the lock servers reject it" +
         server_errors(packages.servers));
-  } else if (survey.probe && !survey.probe->has_majority() &&
-             survey.probe->reachable() >= packages.servers.reachable()) {
+  } else if (survey.doubt.empty() && !survey.servers.has_majority() &&
+             survey.servers.reachable() >= packages.servers.reachable()) {
     findings.problems.push_back(
         "the package cannot start on this host, because a test write to the lock servers failed" +
-        server_errors(*survey.probe));
+        server_errors(survey.servers));
   }
 }
 
@@ -100,7 +100,7 @@ void check_package_locks(const std::string& package, const std::vector<LockStatu
 
 }  // namespace
 
-PackageFindings check_store(const PackageSettings& settings, const StoreSurvey* survey) {
+PackageFindings check_store(const PackageSettings& settings, const SiteReading* survey) {
   PackageFindings findings;
   if (const std::string why = why_lease_is_too_long(settings.timeout + settings.stop_timeout);
       !why.empty()) {
@@ -111,15 +111,15 @@ PackageFindings check_store(const PackageSettings& settings, const StoreSurvey* 
     return findings;
   }
   check_store_access(*survey, findings);
-  if (!survey->probe) {
+  if (!survey->doubt.empty()) {
     return findings;
   }
-  check_store_delay(settings, *survey->probe, findings);
-  check_package_locks(settings.name, survey->packages.locks, findings);
-  const std::vector<std::string>& warnings = survey->packages.servers.problems;
+  check_store_delay(settings, survey->servers, findings);
+  check_package_locks(settings.name, survey->locks.locks, findings);
+  const std::vector<std::string>& warnings = survey->locks.servers.problems;
   findings.notes.insert(findings.notes.end(), warnings.begin(), warnings.end());
-  if (const auto wait = survey->facts.failover_wait) {
-    findings.notes.push_back(database_failover_note(settings, survey->facts, *wait));
+  if (const auto wait = survey->store.failover_wait) {
+    findings.notes.push_back(database_failover_note(settings, survey->store, *wait));
   }
   return findings;
 }

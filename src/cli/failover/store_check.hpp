@@ -4,22 +4,13 @@
 // Threads: any. check_store() reads the configuration, and does not connect to any server.
 #pragma once
 
-#include <optional>
-
-#include "client/admin/job_inspector.hpp"
-#include "dexlock/inspection.hpp"
+#include "cli/inspect/site_reading.hpp"
 #include "failover/package_check.hpp"
 
 namespace dexlock {
 
-struct StoreSurvey {
-  LocksStatus packages;                  // This has the locks of all packages.
-  std::optional<ServersStatus> probe{};  // A ping and a test write need a majority.
-  StoreFacts facts{};
-};
-
-// `survey` is null if the servers could not be contacted at all.
+// `survey` comes from survey_store(), and is null if the servers could not be contacted at all.
 [[nodiscard]] PackageFindings check_store(const PackageSettings& settings,
-                                          const StoreSurvey* survey);
+                                          const SiteReading* survey);
 
 }  // namespace dexlock

@@ -8,16 +8,15 @@
 #include <future>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/args/parse.hpp"
-#include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/inspect/job_check.hpp"
 #include "cli/inspect/schedule_check.hpp"
-#include "cli/inspect/server_check.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/status_of.hpp"
-#include "dexlock/outcome.hpp"
-#include "os/wall_time.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/record/migration.hpp"
 
 namespace dexlock {
 namespace {
@@ -58,6 +57,8 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   dex-lock check failover/web
   # check a job without a schedule, and print JSON
   dex-lock check invoices --succeeded-within 32d --json
+  # snooze the alerts of a job during planned work
+  dex-lock once backup --snooze 2h
 )");
   auto* name_option = app.add_option("NAME", out.name, "name of the lock");
   auto* all_flag =
@@ -73,8 +74,7 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
       "--warnings", out.warnings,
       "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
       "if a run has lasted for over a day, or if a lock server is down or has used half of its "
-      "room "
-      "for lock names; with --all, a failover package that is down counts too");
+      "room for lock names; with --all, a failover package that is down counts too");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -85,6 +85,9 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
       ->type_name("SECONDS")
       ->capture_default_str();
   app.add_flag("--json", out.json, "print one line of JSON");
+  if (std::ranges::any_of(words, [](const auto& word) { return word.starts_with("--snooze"); })) {
+    return usage_error("check: to snooze a job's alerts, run dex-lock once NAME --snooze DURATION");
+  }
   if (const auto status = parse_words(app, words)) {
     return status;
   }
@@ -99,114 +102,123 @@ int report_check(const JobCheck& check, bool json) {
   return static_cast<int>(printed == 0 ? check.status : ExitStatus::unknown);
 }
 
-JobCheck without_lock_state(JobCheck check) {
-  check.reasons.push_back({"unknown", "the lock's current state could not be read"});
-  return check;
+struct CheckLimits {
+  std::chrono::milliseconds patience{};
+  std::optional<std::chrono::milliseconds> within{};
+  VerdictOptions verdicts{};
+};
+
+Result<CheckLimits> parse_check_limits(const CheckArguments& given) {
+  using std::chrono::seconds;
+  CheckLimits limits;
+  if (given.within) {
+    TRY_ASSIGN(limits.within, parse_idle_time(*given.within, seconds(1), "--succeeded-within"));
+  }
+  if (given.grace) {
+    TRY_ASSIGN(limits.verdicts.grace, parse_idle_time(*given.grace, seconds(0), "--grace"));
+  }
+  TRY_ASSIGN(limits.patience, parse_duration(given.patience, kCheckPatienceLimits, "--patience"));
+  return limits;
 }
 
-// Adds what the lock's holders, freeze and reservations say about the job.
-JobCheck with_lock_state(JobCheck check, std::chrono::milliseconds within,
-                         std::chrono::milliseconds patience,
-                         std::chrono::steady_clock::time_point started) {
-  const auto inspector = JobInspector::open({.patience = patience, .majority_is_enough = true});
-  if (!inspector) {
-    return without_lock_state(check);
+JobCheck check_age(const SiteReading& site, const LockStatus& lock,
+                   std::chrono::milliseconds within) {
+  if (migration_stage(lock.closed) == MigrationStage::moved) {
+    return {.name = lock.name,
+            .message = "lock " + lock.name + " has " + lock.closed + "; check it there",
+            .within = within};
   }
-  const auto first = (*inspector)->lock(check.name);
-  if (!first || !is_read_from_majority(*first)) {
-    return without_lock_state(check);
-  }
-  // With the defaults, this is long enough for one heartbeat and leaves time for the last reply.
-  const auto deadline = check.status == ExitStatus::overdue ? started + patience * 3 / 4 : started;
-  const LockStatus lock = watch_heartbeats(**inspector, first->lock, deadline);
-  if (lock.last_run) {  // The job may have finished in the meantime.
-    check = check_job(check.name, lock.last_run, within, wall_time());
-  }
-  const JobState job = job_state(lock, (*inspector)->facts_of(lock.name), wall_time());
-  check.reasons = job_reasons(lock, first->lock, job.ended);
+  JobCheck check = check_job(lock.name, lock.last_run, within, site.at);
+  check.reasons = job_reasons(lock, site.jobs.facts_of(lock));
   // Scripts use this check as proof of a success, so a snooze does not change its status.
-  check.snooze = job.snooze;
-  if (check.snooze) {
-    check.message += "; " + snooze_summary(*check.snooze);
-  }
+  check.snooze = site.jobs.of(lock).snooze;
+  check.message += check.snooze ? "; " + snooze_summary(*check.snooze) : "";
   return check;
 }
 
-std::string hung_read_text(std::chrono::milliseconds patience) {
-  return "cannot read the lock within " + duration_text(patience) +
-         "; check whether a disk or a network file system hangs";
+SiteQuery check_query(const CheckArguments& given, const CheckLimits& limits) {
+  const bool is_package = !limits.within && package_of_lock(given.name);
+  SiteQuery query{
+      .pattern = given.all || is_package ? given.name + '*' : given.name,
+      .is_name = !given.all && !is_package,
+      .verdicts = limits.verdicts,
+      // With the defaults, this covers one heartbeat and leaves time for the last reply.
+      .watch_time = limits.patience * 3 / 4};
+  if (!given.warnings) {  // Otherwise, a server that hangs could use up all of that time.
+    query.watch_until = std::chrono::steady_clock::now() + query.watch_time;
+  }
+  query.awaits_heartbeat = [&](const SiteReading& site) {
+    return std::ranges::any_of(site.locks.locks, [&](const LockStatus& lock) {
+      if (!site.undecided.contains(lock.name) || (!given.all && lock.name != given.name)) {
+        return false;
+      }
+      return limits.within ? check_age(site, lock, *limits.within).status == ExitStatus::overdue
+                           : depends_on_holder(site, lock) ||
+                                 (package_of_lock(lock.name) && (given.warnings || !given.all));
+    });
+  };
+  return query;
 }
 
-JobCheck run_schedule_check(const CheckArguments& given) {
-  const auto grace = parse_idle_time(given.grace.value_or("0"), std::chrono::seconds(0), "--grace");
-  const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
-  if (!grace || !patience) {
-    return {.name = given.name, .message = grace ? patience.error().text : grace.error().text};
+void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector& inspector) {
+  std::ranges::move(inspector.check_lost_servers(), std::back_inserter(check.warnings));
+  if (auto warning = inspector.check_room()) {
+    check.warnings.push_back(std::move(*warning));
   }
-  const ScheduleCheckOptions options{{.grace = given.grace ? std::optional(*grace) : std::nullopt},
-                                     std::chrono::steady_clock::now() + *patience * 3 / 4};
-  auto check = std::async(std::launch::async, [&]() -> JobCheck {
-    const auto inspector = JobInspector::open({.patience = *patience, .majority_is_enough = true});
-    if (!inspector) {
-      return {.name = given.name, .message = inspector.error().text};
+  for (SiteProblem& problem : problems_of_servers(site)) {
+    if (problem.is_alert()) {
+      check.warnings.push_back("lock server " + problem.name + " is " + problem.kind +
+                               ", so run dex-lock status");
     }
-    (*inspector)->detect_silent_packages();
-    return given.all ? check_scheduled_jobs(**inspector, options)
-                     : check_scheduled_job(**inspector, given.name, options);
-  });
-  // Reading very many locks takes longer than any single reply.
-  const auto limit = (*patience + kHungReadGrace) * (given.all ? kRepliesPerScan : 1);
-  if (check.wait_for(limit) != std::future_status::ready) {
-    // Returning would wait for the thread that hangs.
-    std::_Exit(report_check({.name = given.name, .message = hung_read_text(limit)}, given.json));
+    check.problems.push_back(std::move(problem));
   }
-  return check.get();
 }
 
-JobCheck run_age_check(const CheckArguments& given, const std::string& limit) {
-  const auto within = parse_idle_time(limit, std::chrono::seconds(1), "--succeeded-within");
-  const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
-  if (!within || !patience) {
-    return {.name = given.name, .message = within ? patience.error().text : within.error().text};
+Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& limits) {
+  if (!given.all) {
+    TRY(LockName::parse(given.name));
   }
-  const auto started = std::chrono::steady_clock::now();
-  auto read = std::async(std::launch::async, [&] { return last_job(given.name, *patience); });
-  if (read.wait_for(*patience + kHungReadGrace) != std::future_status::ready) {
-    const std::string why = hung_read_text(*patience);
-    // Returning would wait for the thread that hangs.
-    std::_Exit(report_check({.name = given.name, .message = why, .within = *within}, given.json));
+  // With --warnings, the reading waits for every server, so that a slow one is not reported.
+  TRY_ASSIGN(const auto inspector, JobInspector::open({.patience = limits.patience,
+                                                       .majority_is_enough = !given.warnings}));
+  TRY_ASSIGN(const SiteReading site, read_site(*inspector, check_query(given, limits)));
+  if (!site.doubt.empty()) {
+    return JobCheck{
+        .name = given.name,
+        .message = "cannot read from a majority of the lock servers: " + site.doubt + site.errors(),
+        .within = limits.within,
+        .problems = {problems_of_servers(site).front()}};
   }
-  const auto job = read.get();
-  if (!job) {
-    return {.name = given.name, .message = job.error().text, .within = *within};
+  JobCheck check = limits.within ? check_age(site, site.lock(given.name), *limits.within)
+                   : given.all   ? check_scheduled_jobs(site, given.warnings)
+                                 : check_scheduled_job(site, given.name);
+  if (given.warnings && check.status != ExitStatus::unknown) {
+    add_server_warnings(check, site, *inspector);
   }
-  const JobCheck check = check_job(given.name, *job, *within, wall_time());
-  auto explained =
-      std::async(std::launch::async, with_lock_state, check, *within, *patience, started);
-  if (explained.wait_until(started + *patience) != std::future_status::ready) {
-    // The result is known, so a slow server only costs its explanation.
-    std::_Exit(report_check(without_lock_state(check), given.json));
-  }
-  return explained.get();
+  return given.warnings ? with_warning_status(std::move(check)) : check;
 }
 
 JobCheck run_check(const CheckArguments& given) {
-  JobCheck check = given.within ? run_age_check(given, *given.within) : run_schedule_check(given);
-  if (!given.warnings) {
-    return check;
+  const auto limits = parse_check_limits(given);
+  if (!limits) {
+    return {.name = given.name, .message = limits.error().text};
   }
-  const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
-  if (patience && check.status != ExitStatus::unknown) {
-    auto servers = std::async(std::launch::async, with_server_problems, check, *patience);
-    // A server can use up the time once to connect, and once more to answer.
-    if (servers.wait_for(2 * *patience + kHungReadGrace) != std::future_status::ready) {
-      check.warnings.push_back("a lock server hangs, so run dex-lock status");
-      // Returning would wait for the thread that hangs.
-      std::_Exit(report_check(with_warning_status(std::move(check)), given.json));
-    }
-    check = servers.get();
+  const auto unknown = [&](const std::string& why) {
+    return JobCheck{.name = given.name, .message = why, .within = limits->within};
+  };
+  // Reading very many locks takes longer than any single reply. With --warnings, a server can use
+  // up the time once to connect, and once more to answer.
+  const auto limit = (limits->patience + kHungReadGrace) * (given.all ? kRepliesPerScan : 1) +
+                     (given.warnings ? 2 : 0) * limits->patience;
+  auto reading = std::async(std::launch::async, [&] { return read_and_check(given, *limits); });
+  if (reading.wait_for(limit) != std::future_status::ready) {
+    // Returning would wait for the thread that hangs.
+    std::_Exit(report_check(unknown("cannot read the lock within " + duration_text(limit) +
+                                    "; check whether a disk or a network file system hangs"),
+                            given.json));
   }
-  return with_warning_status(std::move(check));
+  const auto check = reading.get();
+  return check ? *check : unknown(check.error().text);
 }
 
 }  // namespace

@@ -6,10 +6,7 @@
 #include <algorithm>
 
 #include "cli/inspect/look_options.hpp"
-#include "cli/jobs/job_state.hpp"
-#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/complain.hpp"
-#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
@@ -94,27 +91,16 @@ int history_command(std::span<const std::string> words) {
   }
   // The history does not say whether a current holder has lapsed, or whether the job is late.
   // It is also empty if the servers deny access to the lock.
-  const bool needs_lock = sight->holds.empty() ||
-                          std::ranges::count(sight->holds, "holding", &HoldStatus::how) > 0 ||
-                          (*inspector)->facts_of(name).schedule;
-  LockStatus lock;
-  if (needs_lock && status == 0) {
-    const auto reading = (*inspector)->lock(name);
-    if (reading && is_confirmed_reading(*reading)) {
-      lock = reading->lock;
-    } else {
-      complain(unconfirmed_reading_text(name));
-      status = static_cast<int>(ExitStatus::not_held);
-    }
+  const SiteReading site =
+      status == 0 ? *read_site(**inspector, {.pattern = name, .is_name = true}) : SiteReading();
+  const LockStatus lock = site.doubt.empty() ? site.lock(name) : LockStatus();
+  if (!site.doubt.empty()) {
+    complain(unconfirmed_reading_text(name));
+    status = static_cast<int>(ExitStatus::not_held);
   }
   if (!look.json) {
     complain(kMayLack);
-    if (const JobState job = job_state(lock, (*inspector)->facts_of(name), wall_time());
-        job.due && !lock.name.empty()) {
-      complain(name + (job.due->is_late ? " is late: " : " is on schedule: ") +
-               schedule_summary(lock, *job.due, wall_time()) +
-               (job.snooze ? "; " + snooze_summary(*job.snooze) : ""));
-    }
+    report_schedule(site, lock);
   }
   const int said = print(look.json ? json_answer(*sight, lock) + '\n' : table(sight->holds, lock));
   return said != 0 ? said : status;

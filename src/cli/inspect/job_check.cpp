@@ -83,7 +83,6 @@ JobCheck with_warning_status(JobCheck check) {
 JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, milliseconds within,
                    milliseconds now) {
   JobCheck check{.status = ExitStatus::overdue, .name = name, .within = within, .last_run = job};
-  check.reasons = job_reasons({.last_run = job}, {});
   if (!job || !job->last_success) {
     check.message = "no successful run is recorded";
     return check;
@@ -149,10 +148,7 @@ std::string job_check_json(const JobCheck& check) {
       .add_json("last_run", last_run_json(check.last_run))
       .add_json("problems", site_problems_json(check.problems));
   if (check.snooze) {
-    object.add_json("snooze", JsonObject()
-                                  .add("who", check.snooze->who)
-                                  .add("until_ms", check.snooze->until.count())
-                                  .text());
+    object.add_json("snooze", json_of(*check.snooze));
   }
   if (check.due) {
     object.add_json("schedule", schedule_json(*check.due));

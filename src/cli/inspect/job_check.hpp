@@ -31,7 +31,6 @@ struct JobCheck {
   std::vector<std::string> warnings{};  // The output appends them to the message too.
   SiteProblems problems{};
   std::optional<JobSnooze> snooze{};
-  bool is_moved = false;
 };
 
 // Applies --warnings, which turns an OK with warnings into a WARNING.

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "base/message_lines.hpp"
-#include "cli/inspect/heartbeat_watch.hpp"
-#include "cli/jobs/job_state.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "os/duration_text.hpp"
 #include "os/wall_time.hpp"
@@ -34,39 +33,46 @@ std::optional<JobReason> ended_run_reason(const LockStatus& lock, const EndedRun
   return std::nullopt;
 }
 
-JobReason holder_reason(const HolderStatus& holder, const LockStatus& earlier) {
+JobReason holder_reason(const HolderStatus& holder, const LockFacts& facts) {
   const std::string subject = fmt::format("the run with token {} ({})", holder.token, holder.who);
-  if (was_active_since(holder, earlier)) {
-    return {"running", subject + " is still running"};
+  const HolderLife life = facts.life_of(holder);
+  if (life.has_renewed) {
+    return {"running", subject + " is still running", "held by " + holder.who};
   }
-  return {"held", fmt::format("{} holds the lock, and counts as still running until this host has "
-                              "seen no heartbeat for {}",
-                              subject, duration_text(holder.timeout + holder.stop_timeout))};
+  const std::string silence =
+      life.silence > holder.timeout
+          ? ", whose last heartbeat was " + silence_text(holder, facts) + " ago,"
+          : "";
+  return {
+      "held",
+      fmt::format("{}{} holds the lock, and counts as still running until this host has seen no "
+                  "heartbeat for {}",
+                  subject, silence, duration_text(holder.timeout + holder.stop_timeout)),
+      "held by " + holder.who};
 }
 
 }  // namespace
 
-std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier,
-                                   const std::optional<EndedRun>& run) {
+std::vector<JobReason> job_reasons(const LockStatus& lock, const LockFacts& facts) {
   std::vector<JobReason> reasons;
-  if (auto ended = ended_run_reason(lock, run.value_or(latest_ended_run(lock)))) {
+  if (auto ended = ended_run_reason(lock, latest_ended_run(lock, facts))) {
     reasons.push_back(std::move(*ended));
   }
   if (const HolderStatus* holder = unexpired_holder(lock)) {
-    reasons.push_back(holder_reason(*holder, earlier));
+    reasons.push_back(holder_reason(*holder, facts));
   }
   if (!lock.closed.empty()) {
     const bool frozen = is_frozen(lock.closed);
     reasons.push_back({.word = frozen ? "frozen" : "moving",
                        .text = "the lock is " + unbroken(explained_gate(lock.closed)),
-                       .is_deliberate = frozen});
+                       .brief = frozen ? "frozen" : ""});
   }
   if (lock.is_reserved()) {
     const std::string how = lock.reservations.size() == 1
                                 ? reservation_text(lock.reservations.front())
                                 : fmt::format("reserved under {} keys", lock.reservations.size());
     reasons.push_back(
-        {.word = "reserved", .text = "the lock is " + unbroken(how), .is_deliberate = true});
+        {.word = "reserved", .text = "the lock is " + unbroken(how), .brief = "reserved"});
   }
   return reasons;
 }

@@ -3,7 +3,6 @@
 // Threads: pure functions. The texts may contain any bytes.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,12 +14,9 @@ namespace dexlock {
 struct JobReason {
   std::string word;  // Scripts read these words, which docs/reference/json.md lists.
   std::string text;
-  bool is_deliberate = false;  // A user has blocked the lock, by a freeze or a reservation.
+  std::string brief{};  // `check --all` prints this, if it explains why the job cannot run.
 };
 
-// `earlier` is a previous reading of the lock, which shows whether its holder is still active.
-// `run` is the latest run that has ended, if the caller knows more than latest_ended_run().
-[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier,
-                                                 const std::optional<EndedRun>& run = std::nullopt);
+[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockFacts& facts);
 
 }  // namespace dexlock

@@ -7,13 +7,11 @@
 #include <utility>
 
 #include "cli/inspect/look_options.hpp"
-#include "cli/jobs/job_state.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
-#include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
 
 namespace dexlock {
@@ -44,15 +42,14 @@ std::string table(const std::vector<LockStatus>& locks, const JobStates& jobs) {
     for (const HolderStatus& holder : lock.holders) {
       const std::string lapse = holder.lapsed ? " (" + holder.lapse() + ")" : "";
       row(lock.name, holder.lapsed ? "lapsed" : "held", std::to_string(holder.token),
-          shown_time(holder.heartbeat_age), waiting,
+          silence_text(holder, jobs.facts_of(lock)), waiting,
           shown_text(holder.who) + lapse + (closed.empty() ? "" : ' ' + closed) +
               std::exchange(snoozed, ""));
     }
     const std::string token = std::to_string(lock.last_token);
     // Only the first row of a lock without a holder has room for the last run.
-    std::string run = lock.last_run && !lock.is_held()
-                          ? " (last run: " + shown_text(last_run_summary(lock)) + ")"
-                          : "";
+    std::string run = lock.is_held() ? "" : shown_text(last_run_summary(lock, jobs));
+    run = run.empty() ? "" : " (last run: " + run + ")";
     run += snoozed;
     if (!lock.is_held() && !(lock.is_reserved() && closed.empty())) {
       row(lock.name, closed.empty() ? "free" : "closed", token, "-", waiting,
@@ -71,8 +68,8 @@ std::string table(const std::vector<LockStatus>& locks, const JobStates& jobs) {
 int list_command(std::span<const std::string> words) {
   CLI::App app(
       "Lists all locks on the reachable lock servers. TOKEN is the holder's fencing token, or the "
-      "last token granted. BEAT is the time since the last heartbeat, shown only for holders on "
-      "this machine. WAIT is the number of waiters. The state \"lapsed\" means that the holder's "
+      "last token granted. BEAT is the time since the holder's last heartbeat. "
+      "WAIT is the number of waiters. The state \"lapsed\" means that the holder's "
       "lease has expired, so the next client that requests the lock will acquire it. Each "
       "reservation has a row with the state \"reserved\".",
       "dex-lock list");
@@ -94,23 +91,16 @@ int list_command(std::span<const std::string> words) {
   if (!inspector) {
     return inspector.error();
   }
-  const auto sight = (*inspector)->locks(pattern);
-  if (!sight) {
-    return failed_by(sight.error());
+  const auto site = read_site(**inspector, {.pattern = pattern});
+  if (!site) {
+    return failed_by(site.error());
   }
-  const StoreFacts store = (*inspector)->store_facts();
-  std::string verdict = store.denies_listing ? "this client is not permitted to list the locks"
-                                             : shown_verdict(sight->servers, store);
-  // A single store that has shown some locks is not down, even if it cannot read the others.
-  if (sight->servers.servers.size() == 1 && !sight->locks.empty() && !sight->troubles.empty()) {
-    verdict = "the list is incomplete, because some locks cannot be read";
-  }
-  const int status = status_after(sight->servers, sight->troubles, verdict);
-  if (!sight->servers.usable) {
+  const int status = status_after(site->servers, site->locks.troubles, site->doubt);
+  if (!site->servers.usable) {
     return status;
   }
-  const JobStates jobs(sight->locks, (*inspector)->job_facts(), wall_time());
-  const int said = print(look.json ? json_answer(*sight, jobs) + '\n' : table(sight->locks, jobs));
+  const int said = print(look.json ? json_answer(site->locks, site->jobs) + '\n'
+                                   : table(site->locks.locks, site->jobs));
   return said != 0 ? said : status;
 }
 

@@ -3,9 +3,9 @@
 #include <CLI/CLI.hpp>
 #include <utility>
 
-#include "base/server_message.hpp"
-#include "cli/inspect/heartbeat_watch.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
@@ -51,29 +51,30 @@ std::expected<std::unique_ptr<JobInspector>, int> LookOptions::open(
   return std::move(*inspector);
 }
 
-bool is_confirmed_reading(const OneLockStatus& reading) {
-  return reading.servers.has_majority() && is_read_from_majority(reading);
-}
-
 std::string unconfirmed_reading_text(const std::string& name) {
   return "the state of " + name +
          " is unknown, because it cannot be read from a majority of the lock servers; run dex-lock "
          "doctor for details";
 }
 
-std::string shown_verdict(const ServersStatus& servers, const StoreFacts& store) {
-  return servers.usable && store.rejects_client ? std::string(kRejectedClientVerdict)
-                                                : servers.verdict();
+SiteReading read_lock_quickly(const std::string& name) {
+  const auto inspector = JobInspector::open({.majority_is_enough = true});
+  return inspector
+             ? read_site(**inspector, {.pattern = name, .is_name = true}).value_or(SiteReading())
+             : SiteReading();
+}
+
+void report_schedule(const SiteReading& site, const LockStatus& lock) {
+  if (const JobState& job = site.jobs.of(lock); job.due && site.doubt.empty()) {
+    complain(lock.name + (job.is_late() ? " is late: " : " is on schedule: ") +
+             schedule_summary(lock, *job.due, site.at) +
+             (job.snooze ? "; " + snooze_summary(*job.snooze) : ""));
+  }
 }
 
 int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles,
                  const std::optional<std::string>& verdict) {
-  std::vector<std::string> told = servers.problems;
-  for (const ServerStatus& server : servers.servers) {
-    told.push_back(server.trouble);
-  }
-  told.insert(told.end(), troubles.begin(), troubles.end());
-  complain_of({.warnings = std::move(told)}, false);
+  complain_of({.warnings = server_troubles(servers, troubles)}, false);
   if (servers.has_majority()) {
     return static_cast<int>(ExitStatus::ok);
   }

@@ -11,8 +11,7 @@
 #include <vector>
 
 #include "cli/args/parse.hpp"
-#include "client/admin/job_inspector.hpp"
-#include "dexlock/inspection.hpp"
+#include "cli/inspect/site_reading.hpp"
 
 namespace dexlock {
 
@@ -30,12 +29,14 @@ struct LookOptions {
       CLI::App& app, std::span<const std::string> words) const;
 };
 
-// Returns true if a majority has returned this lock. Servers that vote may still deny access to it.
-[[nodiscard]] bool is_confirmed_reading(const OneLockStatus& reading);
+// Says that a reading of the lock `name` has no majority.
 [[nodiscard]] std::string unconfirmed_reading_text(const std::string& name);
 
-// Returns the verdict for people, which does not blame the network for a refused login.
-[[nodiscard]] std::string shown_verdict(const ServersStatus& servers, const StoreFacts& store);
+// Reads one lock for a remark on another command's result. After an error, the reading is empty.
+[[nodiscard]] SiteReading read_lock_quickly(const std::string& name);
+
+// Prints on stderr whether the job is late or snoozed, if the lock has a schedule.
+void report_schedule(const SiteReading& site, const LockStatus& lock);
 
 // Complains of problems, and that no majority answers; the exit status.
 // A `verdict` replaces the usual message about a missing majority.

@@ -73,7 +73,10 @@ SiteProblems problems_of_job(const LockStatus& lock, const JobState& job, WallTi
     return found;
   }
   if (job.due && job.due->is_late) {
-    add("late", ProblemSeverity::critical, schedule_summary(lock, *job.due, now));
+    const HolderStatus* holder = unexpired_holder(lock);
+    add("late", ProblemSeverity::critical,
+        schedule_summary(lock, *job.due, now) +
+            (holder != nullptr ? "; held by " + holder->who : ""));
   }
   if (!job.problem.empty()) {
     add("unknown", ProblemSeverity::unknown, job.problem);
@@ -129,9 +132,13 @@ SiteProblems problems_of_package(const PackageView& package, const std::vector<L
   return found;
 }
 
-SiteProblems problems_of_servers(const ServersStatus& servers) {
+SiteProblems problems_of_servers(const SiteReading& site) {
   constexpr auto kServer = SiteProblem::Subject::server;
+  const ServersStatus& servers = site.servers;
   SiteProblems found;
+  if (!site.has_majority()) {
+    found.push_back({kServer, "", "no majority", ProblemSeverity::critical, site.verdict()});
+  }
   for (const ServerStatus& server : servers.servers) {
     if (!server.reachable || (!server.votes && !servers.group.empty())) {
       found.push_back({kServer, server.name, server.reachable ? "not voting" : "unavailable",
@@ -143,22 +150,31 @@ SiteProblems problems_of_servers(const ServersStatus& servers) {
   for (const std::string& problem : servers.problems) {
     found.push_back({kServer, "", "impaired", ProblemSeverity::notice, problem});
   }
+  for (const std::string& error : site.locks.troubles) {
+    found.push_back({kServer, "", "read error", ProblemSeverity::notice, error});
+  }
   return found;
 }
 
-SiteProblems site_problems(const ServersStatus& servers, const std::vector<LockStatus>& locks,
-                           const JobStates& jobs, const PackageViews& packages, WallTime now) {
-  SiteProblems found = problems_of_servers(servers);
-  for (const auto& [name, package] : packages) {
+std::optional<std::string> package_of_lock(const std::string& name) {
+  return name.starts_with(lock_of("")) && std::ranges::count(name, '/') == 1
+             ? std::optional(name.substr(lock_of("").size()))
+             : std::nullopt;
+}
+
+SiteProblems site_problems(const SiteReading& site) {
+  const std::vector<LockStatus>& locks = site.locks.locks;
+  SiteProblems found = problems_of_servers(site);
+  for (const auto& [name, package] : site.packages) {
     std::ranges::move(problems_of_package(package, locks), std::back_inserter(found));
   }
   const std::string package_prefix = lock_of("");
   for (const bool is_scheduled : {true, false}) {
     for (const LockStatus& lock : locks) {
-      const JobState& job = jobs.of(lock);
+      const JobState& job = site.jobs.of(lock);
       if (job.is_scheduled == is_scheduled &&
           (is_scheduled || !lock.name.starts_with(package_prefix))) {
-        std::ranges::move(problems_of_job(lock, job, now), std::back_inserter(found));
+        std::ranges::move(problems_of_job(lock, job, site.at), std::back_inserter(found));
       }
     }
   }

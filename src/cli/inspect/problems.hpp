@@ -8,9 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/jobs/job_state.hpp"
-#include "dexlock/inspection.hpp"
-#include "failover/rules/package_view.hpp"
+#include "cli/inspect/site_reading.hpp"
 
 namespace dexlock {
 
@@ -36,13 +34,13 @@ using SiteProblems = std::vector<SiteProblem>;
                                            WallTime now);
 [[nodiscard]] SiteProblems problems_of_package(const PackageView& package,
                                                const std::vector<LockStatus>& locks);
-[[nodiscard]] SiteProblems problems_of_servers(const ServersStatus& servers);
+[[nodiscard]] SiteProblems problems_of_servers(const SiteReading& site);
 
 // Returns all of the above, ordered by severity.
-[[nodiscard]] SiteProblems site_problems(const ServersStatus& servers,
-                                         const std::vector<LockStatus>& locks,
-                                         const JobStates& jobs, const PackageViews& packages,
-                                         WallTime now);
+[[nodiscard]] SiteProblems site_problems(const SiteReading& site);
+
+// Returns the name of the package if `name` is the main lock of one.
+[[nodiscard]] std::optional<std::string> package_of_lock(const std::string& name);
 
 [[nodiscard]] std::string site_problems_json(const SiteProblems& problems);
 

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "cli/inspect/heartbeat_watch.hpp"
-#include "cli/inspect/look_options.hpp"
 #include "cli/jobs/verdict_text.hpp"
 #include "failover/cluster_view.hpp"
 #include "os/wall_time.hpp"
@@ -16,7 +14,6 @@
 namespace dexlock {
 namespace {
 
-constexpr std::chrono::milliseconds kRunWatchInterval{250};
 // `check --all` names every late job, and gives details for this many.
 constexpr std::size_t kLateDetailsMax = 10;
 
@@ -27,140 +24,45 @@ ExitStatus status_of_problems(const SiteProblems& problems) {
                                                    : ExitStatus::ok;
 }
 
-// The readings of one scheduled job.
-class WatchedJob {
- public:
-  WatchedJob(const LockStatus& lock, JobFacts facts, const VerdictOptions& options)
-      : first_(lock), latest_(lock), facts_(std::move(facts)), options_(options) {}
-
-  // Returns true if the job would be late without its holder, which may be alive or dead.
-  [[nodiscard]] bool is_undecided() const {
-    const auto is_in_doubt = [this](const HolderStatus& holder) {
-      const auto run = facts_.runs.find(holder.token);
-      const bool is_presumed_dead = run != facts_.runs.end() && run->second.is_presumed_dead;
-      return !has_stored_outcome(holder, latest_) && !was_active_since(holder, first_) &&
-             (!holder.lapsed || is_presumed_dead);
-    };
-    if (!is_readable_ || std::ranges::none_of(latest_.holders, is_in_doubt)) {
-      return false;
-    }
-    const auto due = job_state(latest_, facts_, wall_time(), options_).due;
-    return due && whole_seconds(wall_time()) > due->deadline_without_run;
+JobCheck check_schedule(const SiteReading& site, const LockStatus& lock) {
+  const JobState& job = site.jobs.of(lock);
+  JobCheck check{.name = lock.name, .message = job.problem, .last_run = lock.last_run};
+  check.problems = problems_of_job(lock, job, site.at);
+  check.status = status_of_problems(check.problems);
+  check.snooze = job.snooze;
+  if (job.snooze || job.is_moved) {
+    check.message = check.problems.front().text;
+  } else if (job.due) {
+    check.message += (job.problem.empty() ? "" : "; ") + schedule_summary(lock, *job.due, site.at);
   }
-
-  void read_again(JobInspector& inspector) {
-    auto reading = inspector.lock(first_.name);
-    JobFacts facts = inspector.facts_of(first_.name);
-    is_readable_ = reading && is_read_from_majority(*reading) && facts.schedule;
-    if (!is_readable_) {
-      return;
-    }
-    latest_ = std::move(reading->lock);
-    facts_ = std::move(facts);
-    for (HolderStatus& holder : latest_.holders) {
-      if (facts_.runs[holder.token].is_presumed_dead && was_active_since(holder, first_)) {
-        holder.lapsed = false;
-      }
-    }
-  }
-
-  [[nodiscard]] JobCheck result() const {
-    const WallTime now = wall_time();
-    const JobState job = job_state(latest_, facts_, now, options_);
-    JobCheck check{.name = latest_.name, .message = job.problem, .last_run = latest_.last_run};
-    check.problems = problems_of_job(latest_, job, now);
-    check.is_moved = job.is_moved;
-    if (job.is_moved) {  // These servers cannot tell whether it is on time.
-      check.message = check.problems.front().text;
-      return check;
-    }
-    check.status = status_of_problems(check.problems);
-    check.snooze = job.snooze;
-    if (job.snooze) {
-      check.message = check.problems.front().text;
-    } else if (job.due) {
-      check.message += (job.problem.empty() ? "" : "; ") + schedule_summary(latest_, *job.due, now);
-    }
-    if (!job.due) {
-      return check;
-    }
-    check.reasons = job_reasons(latest_, first_, job.ended);
-    for (JobReason& reason : check.reasons) {
-      if (reason.word == "failed" && job.due->latest_failure) {
-        reason.text.clear();  // The summary already has the host and the exit status.
-      }
-    }
-    for (const SiteProblem& problem : check.problems) {
-      if (problem.severity == SiteProblem::Severity::warning) {
-        check.warnings.push_back(problem.text);
-      }
-    }
-    check.due = job.due;
-    if (latest_.last_run && latest_.last_run->last_success) {
-      check.age = std::max(now - unix_time_of(*latest_.last_run->last_success), WallTime(0));
-    }
+  if (!job.due) {
     return check;
   }
-
- private:
-  LockStatus first_;
-  LockStatus latest_;
-  JobFacts facts_;
-  VerdictOptions options_;
-  bool is_readable_ = true;
-};
-
-void watch_runs(JobInspector& inspector, std::vector<WatchedJob>& jobs,
-                std::chrono::steady_clock::time_point deadline) {
-  const auto has_time = [&] { return std::chrono::steady_clock::now() < deadline; };
-  for (bool is_open = true; is_open && has_time();) {
-    is_open = false;
-    for (WatchedJob& job : jobs) {
-      if (job.is_undecided() && has_time()) {
-        job.read_again(inspector);
-        is_open = is_open || job.is_undecided();
-      }
-    }
-    if (is_open) {
-      inspector.wait(kRunWatchInterval);
+  check.reasons = job_reasons(lock, site.jobs.facts_of(lock));
+  for (JobReason& reason : check.reasons) {
+    if (reason.word == "failed" && job.due->latest_failure) {
+      reason.text.clear();  // The summary already has the host and the exit status.
     }
   }
-}
-
-std::string why_unreadable(const ServersStatus& servers, const JobInspector& inspector) {
-  std::string text = "cannot read from a majority of the lock servers: " +
-                     shown_verdict(servers, inspector.store_facts());
-  for (const ServerStatus& server : servers.servers) {
-    text += server.trouble.empty() ? "" : " | " + server.trouble;
+  for (const SiteProblem& problem : check.problems) {
+    if (problem.severity == SiteProblem::Severity::warning) {
+      check.warnings.push_back(problem.text);
+    }
   }
-  for (const std::string& problem : servers.problems) {
-    text += " | " + problem;
+  check.due = job.due;
+  if (lock.last_run && lock.last_run->last_success) {
+    check.age = std::max(site.at - unix_time_of(*lock.last_run->last_success), WallTime(0));
   }
-  return text;
+  return check;
 }
 
-Result<LocksStatus> locks_of_majority(JobInspector& inspector, const std::string& pattern) {
-  auto reading = inspector.locks(pattern);
-  // Only a server that has listed and shown all of its locks counts toward this majority.
-  if (reading && !reading->servers.has_majority()) {
-    return fail(Errc::no_quorum,
-                why_unreadable(reading->servers, inspector) +
-                    (reading->troubles.empty() ? "" : " | " + reading->troubles.front()));
-  }
-  return reading;
+// Returns the kind of the job's main problem, or an empty string if the job is on time.
+std::string_view standing_of_job(const JobCheck& job) {
+  return job.snooze || job.status != ExitStatus::ok ? std::string_view(job.problems.front().kind)
+                                                    : "";
 }
 
-enum class JobStanding { on_time, late, unknown, snoozed, moved };
-
-JobStanding standing_of_job(const JobCheck& job) {
-  return job.is_moved                        ? JobStanding::moved
-         : job.snooze                        ? JobStanding::snoozed
-         : job.status == ExitStatus::overdue ? JobStanding::late
-         : job.status == ExitStatus::unknown ? JobStanding::unknown
-                                             : JobStanding::on_time;
-}
-
-std::string list_of_jobs(const std::vector<JobCheck>& jobs, JobStanding standing) {
+std::string list_of_jobs(const std::vector<JobCheck>& jobs, std::string_view standing) {
   std::string text;
   std::size_t listed = 0;
   for (const JobCheck& job : jobs) {
@@ -171,7 +73,7 @@ std::string list_of_jobs(const std::vector<JobCheck>& jobs, JobStanding standing
     if (++listed <= kLateDetailsMax) {
       text += " (" + job.message;
       for (const JobReason& reason : job.reasons) {
-        text += reason.is_deliberate ? "; " + reason.word : "";
+        text += reason.brief.empty() ? "" : "; " + reason.brief;
       }
       text += ')';
     }
@@ -204,27 +106,27 @@ JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
             "no lock has a schedule; store one with dex-lock once NAME --schedule, and check that "
             "this host uses their lock servers"};
   }
-  const auto count = [&](JobStanding standing) {
+  const auto count = [&](std::string_view standing) {
     return std::ranges::count(jobs, standing, standing_of_job);
   };
   JobCheck sum;
-  if (count(JobStanding::late) > 0) {
+  if (count("late") > 0) {
     sum.status = ExitStatus::overdue;
-    sum.message = fmt::format("late: {}; ", list_of_jobs(jobs, JobStanding::late));
-  } else if (count(JobStanding::unknown) == 0 && count(JobStanding::moved) == 0) {
+    sum.message = fmt::format("late: {}; ", list_of_jobs(jobs, "late"));
+  } else if (count("unknown") == 0 && count("moved") == 0) {
     sum.status = ExitStatus::ok;
   }
-  sum.message += fmt::format("on time: {} of {} scheduled {}", count(JobStanding::on_time),
-                             jobs.size(), jobs.size() == 1 ? "job" : "jobs");
-  if (count(JobStanding::unknown) > 0) {
-    sum.message += "; cannot check " + list_of_jobs(jobs, JobStanding::unknown);
+  sum.message += fmt::format("on time: {} of {} scheduled {}", count(""), jobs.size(),
+                             jobs.size() == 1 ? "job" : "jobs");
+  if (count("unknown") > 0) {
+    sum.message += "; cannot check " + list_of_jobs(jobs, "unknown");
   }
-  if (count(JobStanding::snoozed) > 0) {
-    sum.message += "; snoozed: " + list_of_jobs(jobs, JobStanding::snoozed);
+  if (count("snoozed") > 0) {
+    sum.message += "; snoozed: " + list_of_jobs(jobs, "snoozed");
   }
   sum.warnings = warnings_of_jobs(jobs);
-  if (count(JobStanding::moved) > 0) {
-    sum.message += "; moved: " + list_of_jobs(jobs, JobStanding::moved);
+  if (count("moved") > 0) {
+    sum.message += "; moved: " + list_of_jobs(jobs, "moved");
   }
   for (const JobCheck& job : jobs) {
     sum.problems.insert(sum.problems.end(), job.problems.begin(), job.problems.end());
@@ -233,31 +135,18 @@ JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   return sum;
 }
 
-JobCheck check_failover_package(JobInspector& inspector, const LockStatus& first,
-                                std::chrono::steady_clock::time_point deadline) {
-  const LockStatus latest = watch_heartbeats(inspector, first, deadline);
-  const auto reading = locks_of_majority(inspector, first.name + '*');
-  if (!reading) {
-    return {.name = first.name, .message = reading.error().text};
-  }
-  const PackageViews packages = package_views(reading->locks, reading->servers.problems);
-  const auto found = packages.find(first.name.substr(lock_of("").size()));
-  if (found == packages.end()) {
-    return {.name = first.name,
-            .message = "the lock servers know no such package; see dex-lock failover status"};
-  }
-  const PackageView& package = found->second;
-  JobCheck check{.name = first.name, .problems = problems_of_package(package, reading->locks)};
+JobCheck check_failover_package(const SiteReading& site, const PackageView& package) {
+  JobCheck check{.name = lock_of(package.name),
+                 .problems = problems_of_package(package, site.locks.locks)};
   check.status = status_of_problems(check.problems);
   const HostView* host = package.active();
-  const HolderStatus* holder = unexpired_holder(latest);
   if (check.status == ExitStatus::ok) {
     if (package.control.maintenance) {
       check.message = "in maintenance";
     } else if (!package.control.run || host == nullptr) {
       check.message = "set to be stopped";
     } else {
-      const bool is_confirmed = holder == nullptr || was_active_since(*holder, first);
+      const bool is_confirmed = !site.undecided.contains(check.name);
       check.message = fmt::format("{} on {}{}", name_of(host->report.state), host->name,
                                   is_confirmed ? "" : ", but no heartbeat has confirmed that yet");
     }
@@ -270,53 +159,55 @@ JobCheck check_failover_package(JobInspector& inspector, const LockStatus& first
 
 }  // namespace
 
-JobCheck check_scheduled_job(JobInspector& inspector, const std::string& name,
-                             const ScheduleCheckOptions& options) {
-  const auto reading = inspector.lock(name);
-  if (!reading || !is_read_from_majority(*reading)) {
-    return {
-        .name = name,
-        .message = reading ? why_unreadable(reading->servers, inspector) : reading.error().text};
-  }
-  JobFacts facts = inspector.facts_of(name);
-  if (!facts.schedule && name.starts_with(lock_of("")) && std::ranges::count(name, '/') == 1) {
-    return check_failover_package(inspector, reading->lock, options.watch_until);
-  }
-  if (!facts.schedule) {
-    const std::string& closed = reading->lock.closed;
-    return {.name = name,
-            .message =
-                "the lock has no schedule; run the job with --schedule, or pass "
-                "--succeeded-within" +
-                (closed.empty() ? "" : "; the lock is " + explained_gate(closed)),
-            .last_run = reading->lock.last_run};
-  }
-  std::vector<WatchedJob> jobs{{reading->lock, std::move(facts), options.verdicts}};
-  watch_runs(inspector, jobs, options.watch_until);
-  return jobs.front().result();
+bool depends_on_holder(const SiteReading& site, const LockStatus& lock) {
+  const auto& due = site.jobs.of(lock).due;
+  return due && whole_seconds(site.at) > due->deadline_without_run;
 }
 
-JobCheck check_scheduled_jobs(JobInspector& inspector, const ScheduleCheckOptions& options) {
-  const auto reading = locks_of_majority(inspector, "*");
-  if (!reading) {
-    return {.message = reading.error().text};
+JobCheck check_scheduled_job(const SiteReading& site, const std::string& name) {
+  const LockStatus lock = site.lock(name);
+  if (site.jobs.of(lock).is_scheduled) {
+    return check_schedule(site, lock);
   }
-  std::vector<WatchedJob> jobs;
-  for (const LockStatus& lock : reading->locks) {
-    if (JobFacts facts = inspector.facts_of(lock.name); facts.schedule) {
-      jobs.emplace_back(lock, std::move(facts), options.verdicts);
+  if (const auto package = package_of_lock(name)) {
+    return site.packages.contains(*package)
+               ? check_failover_package(site, site.packages.at(*package))
+               : JobCheck{
+                     .name = name,
+                     .message =
+                         "the lock servers know no such package; see dex-lock failover status"};
+  }
+  return {.name = name,
+          .message =
+              "the lock has no schedule; run the job with --schedule, or pass --succeeded-within" +
+              (lock.closed.empty() ? "" : "; the lock is " + explained_gate(lock.closed)),
+          .last_run = lock.last_run};
+}
+
+JobCheck check_scheduled_jobs(const SiteReading& site, bool warns) {
+  std::vector<JobCheck> jobs;
+  for (const LockStatus& lock : site.locks.locks) {
+    if (site.jobs.of(lock).is_scheduled) {
+      jobs.push_back(check_schedule(site, lock));
     }
   }
-  watch_runs(inspector, jobs, options.watch_until);
-  std::vector<JobCheck> checks(jobs.size());
-  std::ranges::transform(jobs, checks.begin(), &WatchedJob::result);
-  JobCheck sum = sum_of_checks(std::move(checks));
-  for (const auto& [name, package] : package_views(reading->locks, reading->servers.problems)) {
-    for (SiteProblem& problem : problems_of_package(package, reading->locks)) {
+  const bool has_only_packages = jobs.empty() && !site.packages.empty();
+  JobCheck sum = sum_of_checks(std::move(jobs));
+  if (has_only_packages) {
+    sum.status = warns ? ExitStatus::ok : ExitStatus::unknown;
+    sum.message = warns ? "no lock has a schedule"
+                        : "no lock has a schedule; pass --warnings to check the failover packages";
+  }
+  for (const auto& [name, package] : site.packages) {
+    const JobCheck check = check_failover_package(site, package);
+    if (has_only_packages && check.status == ExitStatus::ok) {
+      sum.message += "; " + check.name + ": " + check.message;
+    }
+    for (const SiteProblem& problem : check.problems) {
       if (problem.is_alert()) {  // Only a late job makes `check --all` critical.
-        sum.warnings.push_back(lock_of(name) + ": " + problem.text);
+        sum.warnings.push_back(check.name + ": " + problem.text);
       }
-      sum.problems.push_back(std::move(problem));
+      sum.problems.push_back(problem);
     }
   }
   return sum;

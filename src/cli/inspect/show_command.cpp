@@ -6,7 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/try.hpp"
 #include "cli/args/keeper_use.hpp"
 #include "cli/inspect/look_options.hpp"
 #include "cli/inspect/show_screen.hpp"
@@ -16,7 +15,6 @@
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
-#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -31,42 +29,36 @@ std::string json_of(const OwnHoldStatus& own) {
       .text();
 }
 
-std::string reading_errors(const OneLockStatus& reading) {
-  std::string lines;
-  for (const LockOnServer& server : reading.on_server) {
-    lines += server.trouble.empty() ? "" : " | " + server.trouble;
-  }
-  return lines;
-}
-
 std::string json_text(const LockReport& report) {
-  const OneLockStatus& sight = report.reading;
   const auto& own = report.own;
   JsonObject object = json_answer();
-  object.add_json("lock", json_of(sight.lock, {.is_confirmed = report.is_confirmed,
-                                               .snooze = report.job.snooze}));
+  object.add_json("lock", json_of(report.status(), report.jobs, report.doubt.empty()));
   object.add_json("own", own ? json_of(*own) : "null");
   std::vector<std::string> servers;
-  for (std::size_t at = 0; at < sight.on_server.size(); ++at) {
-    const LockOnServer& one = sight.on_server[at];
+  for (std::size_t at = 0; at < report.copies.size(); ++at) {
+    const LockOnServer& one = report.copies[at];
     servers.push_back(JsonObject()
-                          .add("name", sight.servers.servers[at].name)
+                          .add("name", report.servers.servers[at].name)
                           .add_if("trouble", one.trouble)
-                          .add_json("lock", one.lock ? json_of(*one.lock) : "null")
+                          .add_json("lock", one.lock ? json_of(*one.lock, {}, true) : "null")
                           .text());
   }
   object.add_json("servers", json_array(servers));
-  add_group(object, sight.servers);
+  add_group(object, report.servers);
   return object.text() + '\n';
 }
 
-Result<LockReport> read_lock_report(JobInspector& inspector, const OneShotOptions& options) {
-  TRY_ASSIGN(auto reading, inspector.lock(options.name));
-  LockReport report{.reading = std::move(reading), .now = wall_time()};
-  report.is_confirmed = is_confirmed_reading(report.reading);
-  report.facts = inspector.facts_of(options.name);
-  report.job = job_state(report.reading.lock, report.facts, report.now);
-  return report;
+void add_screen_details(JobInspector& inspector, LockReport& report) {
+  const std::string& name = report.status().name;
+  if (report.status().is_held()) {
+    report.history = inspector.history(name).value_or(HistoryStatus{}).holds;
+  }
+  if (const auto package = package_of_lock(name)) {
+    const auto site = read_site(inspector, {.pattern = name + '*'});
+    if (site && site->doubt.empty() && site->packages.contains(*package)) {
+      report.package_problems = problems_of_package(site->packages.at(*package), site->locks.locks);
+    }
+  }
 }
 
 int show_report(const OneShotOptions& options, const InspectorOptions& inspecting, bool as_json) {
@@ -78,22 +70,21 @@ int show_report(const OneShotOptions& options, const InspectorOptions& inspectin
   if (!inspector) {
     return failed_by(inspector.error());
   }
-  auto report = read_lock_report(**inspector, options);
-  if (!report) {
-    return failed_by(report.error());
+  auto site = read_site(**inspector, {.pattern = options.name, .is_name = true});
+  if (!site) {
+    return failed_by(site.error());
   }
-  const OneLockStatus& reading = report->reading;
-  if (!reading.servers.usable) {
-    return status_after(reading.servers, {});
+  if (!site->servers.usable) {
+    return status_after(site->servers, {});
   }
-  report->own = own.value_or(std::nullopt);
-  if (!report->is_confirmed) {
+  LockReport report{std::move(*site), own.value_or(std::nullopt)};
+  if (!report.doubt.empty()) {
     // The screen lists the servers' errors itself.
-    complain(unconfirmed_reading_text(options.name) + (as_json ? reading_errors(reading) : ""));
-  } else if (!as_json && reading.lock.is_held()) {
-    report->history = (*inspector)->history(options.name).value_or(HistoryStatus{}).holds;
+    complain(unconfirmed_reading_text(options.name) + (as_json ? report.errors() : ""));
+  } else if (!as_json) {
+    add_screen_details(**inspector, report);
   }
-  return print(as_json ? json_text(*report) : show_screen(*report));
+  return print(as_json ? json_text(report) : show_screen(report));
 }
 
 }  // namespace
@@ -112,7 +103,8 @@ int show_command(std::span<const std::string> words) {
 )");
   OneShotOptions options;
   LookOptions look{.majority_is_enough = true};
-  app.add_option("NAME", options.name, "name of the lock")->capture_default_str();
+  const auto* name =
+      app.add_option("NAME", options.name, "name of the lock")->capture_default_str();
   const auto* owner = add_owner_option(app);
   look.add_to(app);
   if (const auto status = parse_words(app, words)) {
@@ -125,6 +117,9 @@ int show_command(std::span<const std::string> words) {
   options.owner = owner_in(*owner);
   options.keeper = keeper_use();
   if (look.json || ::isatty(STDOUT_FILENO) != 0) {
+    if (!look.json && name->count() == 0) {
+      complain("without a NAME, this shows the lock named default; dex-lock list shows all locks");
+    }
     return show_report(options, inspecting, look.json);
   }
   const auto text = show_lock(options, inspecting);

@@ -51,32 +51,30 @@ std::string lock_state_words(const LockStatus& lock) {
   return words.empty() ? "free" : fmt::format("{}", fmt::join(words, ", "));
 }
 
-std::string sharing_remark(const Sharing& sharing) {
-  if (sharing.mode == Sharing::Mode::permits) {
-    return fmt::format(" ({} of {})", sharing.permits, plural(sharing.of, "permit"));
-  }
-  return sharing.mode == Sharing::Mode::shared ? " (shared)" : "";
-}
-
 // Plain SSH servers keep no history, so they know only when a scheduled run started.
 std::optional<WallTime> start_of_holder(const HolderStatus& holder, const LockReport& report) {
   const auto hold = std::ranges::find(report.history, holder.token, &HoldStatus::token);
   if (hold != report.history.end() && hold->from) {
     return hold->from;
   }
-  const auto run = report.facts.runs.find(holder.token);
-  return run == report.facts.runs.end() ? std::nullopt : run->second.start;
+  const auto run = report.facts().runs.find(holder.token);
+  return run == report.facts().runs.end() ? std::nullopt : run->second.start;
 }
 
 std::string show_holder_fields(const HolderStatus& holder, const LockReport& report) {
   std::string text = show_field("Holder", holder.who + sharing_remark(holder.sharing));
   if (holder.lapsed) {
     text += show_field("", holder.lapse());
-  } else if (has_stored_outcome(holder, report.reading.lock)) {
+  } else if (has_stored_outcome(holder, report.status())) {
     text += show_field("", "its command has ended, and --min-hold keeps the lock");
   }
+  if (const auto silence = report.facts().life_of(holder).silence; silence && !holder.lapsed) {
+    text += show_field("Heartbeat",
+                       silence_text(holder, report.facts()) + " ago" +
+                           (silence > holder.timeout ? ", which exceeds the timeout" : ""));
+  }
   if (const auto start = start_of_holder(holder, report)) {
-    text += show_field("Since", moment_and_distance(*start, report.now));
+    text += show_field("Since", moment_and_distance(*start, report.at));
   }
   std::string lease =
       fmt::format("token {}, timeout {}", holder.token, duration_text(holder.timeout));
@@ -87,7 +85,7 @@ std::string show_holder_fields(const HolderStatus& holder, const LockReport& rep
 }
 
 std::string show_use_fields(const LockReport& report) {
-  const LockStatus& lock = report.reading.lock;
+  const LockStatus& lock = report.status();
   std::string text;
   for (const HolderStatus& holder : lock.holders) {
     text += show_holder_fields(holder, report);
@@ -115,10 +113,9 @@ std::string show_use_fields(const LockReport& report) {
   return lock.value ? text + show_field("Value", quoted_text(*lock.value)) : text;
 }
 
-std::string show_past_fields(const LockStatus& lock, WallTime now) {
+std::string show_past_fields(const LockStatus& lock, const EndedRun& ended, WallTime now) {
   std::string text;
-  const EndedRun ended = latest_ended_run(lock);
-  if (ended.result == RunResult::crashed || ended.result == RunResult::broken) {
+  if (ended.is_lost()) {
     text += show_field("Last run", fmt::format("{} ({})", run_word(ended.result), ended.who));
   } else if (lock.last_run) {
     const JobOutcome& outcome = lock.last_run->outcome;
@@ -139,21 +136,21 @@ std::string show_past_fields(const LockStatus& lock, WallTime now) {
 }
 
 std::string show_schedule_fields(const LockReport& report) {
-  const JobState& job = report.job;
+  const JobState& job = report.jobs.of(report.status());
   std::string text;
-  if (const auto& schedule = report.facts.schedule) {
+  if (const auto& schedule = report.facts().schedule) {
     const auto& grace = schedule->grace;
     text += show_field("Schedule",
                        schedule->text() + (grace ? ", grace period " + duration_text(*grace) : ""));
   }
   if (job.due) {
-    if (job.is_late() && report.is_confirmed) {
-      text += show_field("Late", schedule_summary(report.reading.lock, *job.due, report.now));
+    if (job.is_late() && report.doubt.empty()) {
+      text += show_field("Late", schedule_summary(report.status(), *job.due, report.at));
     }
     // A run that started slightly early has already settled the coming due time.
     const DueTime next =
-        std::max(job.due->first_open, job.due->schedule.next_after(whole_seconds(report.now)));
-    text += show_field("Next run", moment_and_distance(next.time_since_epoch(), report.now));
+        std::max(job.due->first_open, job.due->schedule.next_after(whole_seconds(report.at)));
+    text += show_field("Next run", moment_and_distance(next.time_since_epoch(), report.at));
   }
   if (job.snooze) {
     text += show_field("Alerts", snooze_summary(*job.snooze));
@@ -175,26 +172,21 @@ std::string server_copy_summary(const LockStatus& lock) {
 }
 
 std::string show_server_fields(const LockReport& report) {
-  // One server cannot show that a holder has lapsed, so that is not a disagreement.
-  const auto summary_of = [](LockStatus lock) {
-    for (HolderStatus& holder : lock.holders) {
-      holder.lapsed = false;
-    }
-    return server_copy_summary(lock);
-  };
-  const OneLockStatus& reading = report.reading;
   std::string text;
-  for (std::size_t at = 0; at < reading.on_server.size(); ++at) {
-    const std::string& name = reading.servers.servers[at].name;
-    const LockOnServer& copy = reading.on_server[at];
-    if (copy.lock && summary_of(*copy.lock) != summary_of(reading.lock)) {
-      text += show_field("Server", name + " disagrees: " + summary_of(*copy.lock));
+  for (std::size_t at = 0; at < report.copies.size(); ++at) {
+    const std::string& name = report.servers.servers[at].name;
+    const LockOnServer& copy = report.copies[at];
+    if (copy.lock && server_copy_summary(*copy.lock) != server_copy_summary(report.status())) {
+      text += show_field("Server", name + " disagrees: " + server_copy_summary(*copy.lock));
     } else if (!copy.lock) {
       text += show_field("Server",
                          name + ": " + shown_message(without_server_name(copy.trouble, name)));
     }
   }
-  for (const std::string& problem : reading.servers.problems) {
+  for (const SiteProblem& problem : report.package_problems) {
+    text += show_field("Problem", shown_message(problem.text));
+  }
+  for (const std::string& problem : report.servers.problems) {
     text += show_field("Problem", shown_message(problem));
   }
   return text;
@@ -203,11 +195,12 @@ std::string show_server_fields(const LockReport& report) {
 }  // namespace
 
 std::string show_screen(const LockReport& report) {
-  const LockStatus& lock = report.reading.lock;
-  const std::string fields =
-      show_use_fields(report) + show_past_fields(lock, report.now) + show_schedule_fields(report);
+  const LockStatus& lock = report.status();
+  const std::string fields = show_use_fields(report) +
+                             show_past_fields(lock, report.jobs.ended_run(lock), report.at) +
+                             show_schedule_fields(report);
   std::string state = lock_state_words(lock);
-  if (!report.is_confirmed) {
+  if (!report.doubt.empty()) {
     state = fields.empty() ? "unknown" : "unknown (the details below may be out of date)";
   } else if (fields.empty() && lock.last_token == 0) {
     state += " (no use of this name is recorded)";

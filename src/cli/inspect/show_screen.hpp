@@ -7,19 +7,18 @@
 #include <string>
 #include <vector>
 
-#include "cli/jobs/job_state.hpp"
-#include "dexlock/inspection.hpp"
+#include "cli/inspect/problems.hpp"
 
 namespace dexlock {
 
-struct LockReport {
-  OneLockStatus reading;
-  bool is_confirmed = false;  // A majority of the servers has returned the lock.
+// This is a reading of one lock.
+struct LockReport : SiteReading {
   std::optional<OwnHoldStatus> own{};
-  JobFacts facts{};
-  JobState job{};
   std::vector<HoldStatus> history{};
-  WallTime now{};
+  SiteProblems package_problems{};
+
+  [[nodiscard]] const LockStatus& status() const { return locks.locks.front(); }
+  [[nodiscard]] const LockFacts& facts() const { return jobs.facts_of(status()); }
 };
 
 [[nodiscard]] std::string show_screen(const LockReport& report);

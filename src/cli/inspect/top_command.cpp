@@ -30,13 +30,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kRefresh{1'000};
 
-struct Look {
-  ServersStatus servers;
-  LocksStatus locks;
-  JobStates jobs{};
-  StoreFacts store{};
-};
-
 // Looks again and again, on a thread of its own: a server that hangs must not hold up the keys.
 class Looker {
  public:
@@ -53,7 +46,7 @@ class Looker {
   // Readable once there is something new.
   [[nodiscard]] int fd() const { return news_.fd(); }
 
-  [[nodiscard]] std::optional<Look> latest() {
+  [[nodiscard]] std::optional<SiteReading> latest() {
     news_.clear();
     const MutexLock lock(mutex_);
     return latest_;
@@ -64,12 +57,7 @@ class Looker {
     inspector_->await_connections();
     while (!ended_) {
       const auto begun = std::chrono::steady_clock::now();
-      Look look{.servers = inspector_->servers()};
-      if (auto locks = inspector_->locks("*")) {
-        look.locks = std::move(*locks);
-      }
-      look.jobs = JobStates(look.locks.locks, inspector_->job_facts(), wall_time());
-      look.store = inspector_->store_facts();
+      SiteReading look = *read_site(*inspector_, {.tests_servers = true});
       {
         const MutexLock lock(mutex_);
         latest_ = std::move(look);
@@ -85,7 +73,7 @@ class Looker {
   std::unique_ptr<JobInspector> inspector_;
   Waker news_;
   Mutex mutex_;
-  std::optional<Look> latest_ GUARDED_BY(mutex_);
+  std::optional<SiteReading> latest_ GUARDED_BY(mutex_);
   std::atomic<bool> ended_ = false;
   std::thread thread_;  // last: it uses all the others
 };
@@ -96,17 +84,16 @@ bool wants_colour() {
 }
 
 // False: the terminal has gone away.
-bool draw(FullScreen& screen, const std::optional<Look>& look) {
+bool draw(FullScreen& screen, const std::optional<SiteReading>& look) {
   const FullScreen::Size size = screen.size();
-  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
   if (!look) {
     return screen.draw({"dex-lock top: connecting to the lock servers (press q to quit)"});
   }
-  return screen.draw(top_screen(
-      look->servers, look->locks, shown_moment(now),
-      {.colour = wants_colour(), .utf8 = speaks_utf8(), .columns = size.columns, .rows = size.rows},
-      look->jobs, look->store));
+  return screen.draw(top_screen(*look, shown_moment(wall_time()),
+                                {.colour = wants_colour(),
+                                 .utf8 = speaks_utf8(),
+                                 .columns = size.columns,
+                                 .rows = size.rows}));
 }
 
 // True: it is the end.
@@ -123,7 +110,7 @@ bool ends(const pollfd& keys) {
 std::optional<int> show(Looker& looker, CaughtSignals& signals) {
   FullScreen screen;
   const bool has_keys = ::isatty(STDIN_FILENO) != 0;
-  std::optional<Look> look;
+  std::optional<SiteReading> look;
   while (draw(screen, look)) {
     std::array<pollfd, 3> waiting{
         {{.fd = signals.fd(), .events = POLLIN, .revents = 0},

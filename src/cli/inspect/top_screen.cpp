@@ -7,7 +7,7 @@
 
 #include "base/plural.hpp"
 #include "base/server_message.hpp"
-#include "cli/inspect/look_options.hpp"
+#include "cli/inspect/problems.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
@@ -65,10 +65,11 @@ void add_servers(Paper& paper, const ServersStatus& servers, const TopLook& look
   }
 }
 
-void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const TopLook& look) {
+void add_lock(Paper& paper, const LockStatus& lock, const LockFacts& facts, std::size_t width,
+              const TopLook& look) {
   for (const HolderStatus& holder : lock.holders) {
     paper.line(fmt::format("{:<{}}  {:>6}  {:>8}  {:>4}  {}", cut_text(lock.name, width), width,
-                           holder.token, shown_time(holder.heartbeat_age), lock.waiter_count(),
+                           holder.token, silence_text(holder, facts), lock.waiter_count(),
                            shown_text(holder.who, look.utf8) +
                                (holder.lapsed ? " (" + holder.lapse() + ")" : "")),
                holder.lapsed ? Ink::bad : Ink::plain);
@@ -90,7 +91,8 @@ void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const Top
   }
 }
 
-void add_locks(Paper& paper, const std::vector<LockStatus>& locks, const TopLook& look) {
+void add_locks(Paper& paper, const SiteReading& site, const TopLook& look) {
+  const std::vector<LockStatus>& locks = site.locks.locks;
   std::size_t width = 4;
   std::size_t held = 0;
   std::size_t reserved = 0;
@@ -110,13 +112,21 @@ void add_locks(Paper& paper, const std::vector<LockStatus>& locks, const TopLook
              Ink::bold);
   for (const LockStatus& lock : locks) {
     if (lock.is_held() || lock.is_reserved()) {
-      add_lock(paper, lock, width, look);
+      add_lock(paper, lock, site.jobs.facts_of(lock), width, look);
     }
   }
 }
 
-void add_last_runs(Paper& paper, const std::vector<LockStatus>& locks, const TopLook& look) {
-  std::vector<const LockStatus*> jobs = locks_with_runs(locks);
+void add_last_runs(Paper& paper, const SiteReading& site, const TopLook& look) {
+  std::vector<const LockStatus*> jobs;
+  for (const bool has_failed : {true, false}) {
+    for (const LockStatus& lock : site.locks.locks) {
+      if (site.jobs.is_job(lock) && site.jobs.ended_run(lock).result != RunResult::none &&
+          site.jobs.has_failed(lock) == has_failed) {
+        jobs.push_back(&lock);
+      }
+    }
+  }
   if (jobs.empty()) {
     return;
   }
@@ -130,45 +140,46 @@ void add_last_runs(Paper& paper, const std::vector<LockStatus>& locks, const Top
   paper.line(fmt::format("{:<{}}  LAST RUN", "LOCK", width), Ink::bold);
   for (const LockStatus* lock : jobs) {
     paper.line(fmt::format("{:<{}}  {}", cut_text(lock->name, width), width,
-                           shown_text(last_run_summary(*lock), look.utf8)),
-               has_failed_run(*lock) ? Ink::bad : Ink::plain);
+                           shown_text(last_run_summary(*lock, site.jobs), look.utf8)),
+               site.jobs.has_failed(*lock) ? Ink::bad : Ink::plain);
   }
   if (omitted > 0) {
     paper.line(fmt::format("and {} more; run dex-lock list to see all", omitted));
   }
 }
 
-void add_snoozed_jobs(Paper& paper, const std::vector<LockStatus>& locks, const JobStates& jobs,
-                      const TopLook& look) {
+// The other parts of the screen show the servers, and the runs that failed or crashed.
+void add_problems(Paper& paper, const SiteReading& site, const TopLook& look) {
   bool is_first = true;
-  for (const LockStatus& lock : locks) {
-    if (const auto& snooze = jobs.of(lock).snooze) {
+  for (const SiteProblem& problem : site_problems(site)) {
+    if (problem.subject != SiteProblem::Subject::server &&
+        (problem.is_alert() || problem.kind == "snoozed")) {
       if (std::exchange(is_first, false)) {
         paper.line("");
       }
-      paper.line(lock.name + " is " + shown_text(snooze_summary(*snooze), look.utf8));
+      const std::string kind = problem.is_alert() ? problem.kind + ": " : "";
+      paper.line(shown_message(problem.name + " is " + kind + problem.text, "; ", look.utf8),
+                 problem.is_alert() ? Ink::bad : Ink::plain);
     }
   }
 }
 
 }  // namespace
 
-std::vector<std::string> top_screen(const ServersStatus& servers, const LocksStatus& locks,
-                                    const std::string& time, const TopLook& look,
-                                    const JobStates& jobs, const StoreFacts& store) {
+std::vector<std::string> top_screen(const SiteReading& site, const std::string& time,
+                                    const TopLook& look) {
   Paper paper(look);
   paper.line(fmt::format("dex-lock top  {}  (press q to quit)", time), Ink::bold);
-  paper.line(shown_message(shown_verdict(servers, store)),
-             servers.has_majority() ? Ink::good : Ink::bad);
-  for (const std::string& problem : servers.problems) {
+  paper.line(shown_message(site.verdict()), site.has_majority() ? Ink::good : Ink::bad);
+  for (const std::string& problem : site.servers.problems) {
     paper.line(shown_message(problem, "; ", look.utf8), Ink::bad);
   }
   paper.line("");
-  add_servers(paper, servers, look);
+  add_servers(paper, site.servers, look);
   paper.line("");
-  add_locks(paper, locks.locks, look);
-  add_last_runs(paper, locks.locks, look);
-  add_snoozed_jobs(paper, locks.locks, jobs, look);
+  add_locks(paper, site, look);
+  add_last_runs(paper, site, look);
+  add_problems(paper, site, look);
   std::vector<std::string> lines = paper.take();
   if (lines.size() > look.rows) {
     const std::size_t shown = look.rows - std::min<std::size_t>(look.rows, 1);

@@ -7,9 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/jobs/job_state.hpp"
-#include "client/admin/job_inspector.hpp"
-#include "dexlock/inspection.hpp"
+#include "cli/inspect/site_reading.hpp"
 
 namespace dexlock {
 
@@ -22,9 +20,7 @@ struct TopLook {
 
 // At most as many lines as there are rows, each no wider than the screen. What has no room is
 // counted in the last line.
-[[nodiscard]] std::vector<std::string> top_screen(const ServersStatus& servers,
-                                                  const LocksStatus& locks, const std::string& time,
-                                                  const TopLook& look, const JobStates& jobs = {},
-                                                  const StoreFacts& store = {});
+[[nodiscard]] std::vector<std::string> top_screen(const SiteReading& site, const std::string& time,
+                                                  const TopLook& look);
 
 }  // namespace dexlock

@@ -327,7 +327,11 @@ DueState due_state(Schedule schedule, const LockStatus& lock, const JobFacts& fa
   state.is_late = now > state.deadline;
   for (const DueTime due : calendar.times()) {
     if (due >= since && due <= now) {
-      state.verdicts.push_back(evidence.verdict_for(due));
+      DueVerdict& verdict = state.verdicts.emplace_back(evidence.verdict_for(due));
+      if (const auto& snooze = facts.schedule->snooze;
+          snooze && due.time_since_epoch() < snooze->until) {
+        verdict.is_recent_miss = false;
+      }
       state.due = state.is_late && now > calendar.end_of_grace(due) ? due : state.due;
     }
   }

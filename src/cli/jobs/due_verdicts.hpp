@@ -34,7 +34,7 @@ struct DueVerdict {
   std::optional<KnownRun> run{};
   std::optional<KnownRun> failure{};  // This is the latest attempt that failed or crashed.
   bool is_missed = false;
-  bool is_recent_miss = false;
+  bool is_recent_miss = false;  // A snooze excuses every due time before its end.
 };
 
 // Where a job stands in its schedule.

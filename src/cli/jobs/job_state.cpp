@@ -3,43 +3,13 @@
 #include <utility>
 
 #include "cli/jobs/verdict_text.hpp"
-#include "protocol/record/job_client.hpp"
+#include "failover/rules/package_records.hpp"
 
 namespace dexlock {
-namespace {
-
-EndedRun latest_ended_job_run(LockStatus lock, const JobFacts& facts) {
-  if (!facts.schedule || facts.schedule->command_digest.empty()) {
-    return latest_ended_run(lock);
-  }
-  // A run of the job has a key or a recorded start.
-  std::erase_if(lock.holders, [&](const HolderStatus& holder) {
-    const auto run = facts.runs.find(holder.token);
-    return run != facts.runs.end() && !run->second.start && job_tag_of(run->second.client).empty();
-  });
-  EndedRun lost;
-  for (const LoggedRun& run : facts.log) {
-    if (run.job.empty() && !run.start) {
-      if (lock.last && lock.last->token == run.token) {
-        lock.last.reset();
-      }
-    } else if (run.how != EndKind::released && run.token > lost.token) {
-      lost = {run.how == EndKind::broken ? RunResult::broken : RunResult::crashed, run.token,
-              run.host};
-    }
-  }
-  const EndedRun latest = latest_ended_run(lock);
-  return lost.token > latest.token ? lost : latest;
-}
-
-}  // namespace
 
 JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
                    const VerdictOptions& options) {
-  JobState job{.has_run_repeatedly = facts.has_run_repeatedly,
-               .is_scheduled = facts.schedule.has_value(),
-               .is_moved = facts.is_moved,
-               .ended = latest_ended_job_run(lock, facts)};
+  JobState job{.is_scheduled = facts.schedule.has_value(), .is_moved = facts.is_moved};
   if (!facts.schedule || facts.is_moved) {
     return job;
   }
@@ -79,13 +49,20 @@ std::optional<CarriedDue> first_open_due(const Record& record, WallTime now) {
   return CarriedDue{state->first_open, state->schedule.next_after(state->first_open)};
 }
 
-JobStates::JobStates(const std::vector<LockStatus>& locks, const JobFactsByLock& facts,
-                     WallTime now) {
+JobStates::JobStates(const std::vector<LockStatus>& locks, LockFactsByName facts, WallTime now,
+                     const VerdictOptions& options)
+    : facts_(std::move(facts)) {
   for (const LockStatus& lock : locks) {
-    if (const auto found = facts.find(lock.name); found != facts.end()) {
-      states_.emplace(lock.name, job_state(lock, found->second, now));
+    if (facts_of(lock).schedule) {
+      states_.emplace(lock.name, job_state(lock, facts_of(lock), now, options));
     }
   }
+}
+
+const LockFacts& JobStates::facts_of(const LockStatus& lock) const {
+  static const LockFacts kNone;
+  const auto found = facts_.find(lock.name);
+  return found == facts_.end() ? kNone : found->second;
 }
 
 const JobState& JobStates::of(const LockStatus& lock) const {
@@ -95,7 +72,10 @@ const JobState& JobStates::of(const LockStatus& lock) const {
 }
 
 bool JobStates::is_job(const LockStatus& lock) const {
-  return of(lock).is_scheduled || is_job_lock(lock);
+  // A service that another host has taken over would otherwise count as a crashed job for months.
+  return of(lock).is_scheduled || lock.last_run ||
+         (ended_run(lock).result == RunResult::crashed && unexpired_holder(lock) == nullptr &&
+          !lock.name.starts_with(lock_of("")));
 }
 
 int JobStates::rank(const LockStatus& lock) const {
@@ -104,8 +84,8 @@ int JobStates::rank(const LockStatus& lock) const {
     return job.needs_alert() ? 0 : 1;
   }
   // A later hold than the one with the outcome is a second run too.
-  const bool is_repeated =
-      job.has_run_repeatedly || (lock.last_run && lock.last_token > lock.last_run->token);
+  const bool is_repeated = facts_of(lock).has_run_repeatedly ||
+                           (lock.last_run && lock.last_token > lock.last_run->token);
   return is_repeated ? 2 : 3;
 }
 

@@ -15,7 +15,6 @@
 namespace dexlock {
 
 struct JobState {
-  bool has_run_repeatedly = false;
   bool is_scheduled = false;
   std::optional<DueState> due{};
   // This says why a scheduled job has no `due`, or that a wrong clock has canceled a coming run.
@@ -24,7 +23,6 @@ struct JobState {
   std::optional<JobSnooze> snooze{};
   // The job has a schedule, but migrate has moved it to other servers.
   bool is_moved = false;
-  EndedRun ended{};  // Unlike latest_ended_run(), this ignores other commands under the lock.
 
   [[nodiscard]] bool is_late() const { return due && due->is_late; }
   [[nodiscard]] bool needs_alert() const { return is_late() || !problem.empty(); }
@@ -40,16 +38,27 @@ struct JobState {
 class JobStates {
  public:
   JobStates() = default;
-  JobStates(const std::vector<LockStatus>& locks, const JobFactsByLock& facts, WallTime now);
+  JobStates(const std::vector<LockStatus>& locks, LockFactsByName facts, WallTime now,
+            const VerdictOptions& options = {});
 
   [[nodiscard]] const JobState& of(const LockStatus& lock) const;
-  // Returns true for a scheduled lock too, even if no run has ended yet.
+  [[nodiscard]] const LockFacts& facts_of(const LockStatus& lock) const;
+  [[nodiscard]] EndedRun ended_run(const LockStatus& lock) const {
+    return latest_ended_run(lock, facts_of(lock));
+  }
+  // Returns true if the latest run failed, crashed, was interrupted or lost its lock.
+  [[nodiscard]] bool has_failed(const LockStatus& lock) const {
+    const EndedRun run = ended_run(lock);
+    return run.is_lost() || run.result == RunResult::failed;
+  }
+  // Returns true if the lock has a schedule or an outcome, or if its first run has crashed.
   [[nodiscard]] bool is_job(const LockStatus& lock) const;
   // Returns a lower number for a job that deserves a limited place more. Scheduled jobs come
   // first, with the late ones ahead, and then the jobs that have run repeatedly.
   [[nodiscard]] int rank(const LockStatus& lock) const;
 
  private:
+  LockFactsByName facts_;
   std::map<std::string, JobState> states_;
 };
 

@@ -38,9 +38,8 @@ RunResult result_of_logged_run(const LoggedRun& run) {
 }
 
 void add_holders(RecordedRuns& runs, const LockStatus& lock, const JobFacts& facts, DueTime now) {
-  if (const EndedRun ended = latest_ended_run(lock);
-      (ended.result == RunResult::crashed || ended.result == RunResult::broken) &&
-      !runs.contains(ended.token)) {
+  if (const EndedRun ended = latest_ended_run(lock, facts);
+      ended.is_lost() && !runs.contains(ended.token)) {
     runs[ended.token] = {.result = ended.result, .host = host_in_description(ended.who)};
   }
   for (const HolderStatus& holder : lock.holders) {

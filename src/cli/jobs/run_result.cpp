@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "dexlock/exit_status.hpp"
-#include "failover/rules/package_records.hpp"
 
 namespace dexlock {
 namespace {
@@ -12,34 +11,7 @@ RunResult result_of_outcome(const JobOutcome& outcome) {
   return outcome.succeeded ? RunResult::succeeded : RunResult::failed;
 }
 
-RunResult result_of_departure(const std::string& how) {
-  return how == "expired"  ? RunResult::crashed
-         : how == "broken" ? RunResult::broken
-                           : RunResult::none;
-}
-
 }  // namespace
-
-EndedRun latest_ended_run(const LockStatus& lock) {
-  EndedRun latest;
-  const auto consider = [&](RunResult result, std::uint64_t token, const std::string& who) {
-    if (result != RunResult::none && token > latest.token) {
-      latest = {result, token, who};
-    }
-  };
-  if (lock.last_run) {
-    latest = {result_of_outcome(lock.last_run->outcome), lock.last_run->token};
-  }
-  if (lock.last) {
-    consider(result_of_departure(lock.last->how), lock.last->token, lock.last->who);
-  }
-  for (const HolderStatus& holder : lock.holders) {
-    if (holder.lapsed) {
-      consider(RunResult::crashed, holder.token, holder.who);
-    }
-  }
-  return latest;
-}
 
 RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock) {
   if (hold.outcome) {
@@ -63,13 +35,6 @@ const HolderStatus* unexpired_holder(const LockStatus& lock) {
     }
   }
   return newest;
-}
-
-bool is_job_lock(const LockStatus& lock) {
-  // A service that another host has taken over would otherwise count as a crashed job for months.
-  return lock.last_run ||
-         (latest_ended_run(lock).result == RunResult::crashed &&
-          unexpired_holder(lock) == nullptr && !lock.name.starts_with(lock_of("")));
 }
 
 std::string_view run_word(RunResult result) {

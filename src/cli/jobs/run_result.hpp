@@ -1,40 +1,20 @@
-// Decides how the runs under a lock ended. `history`, `check`, the metrics and the dashboard all
-// use these functions, so they agree with each other on every kind of server.
-//
-// A holder has crashed if it stopped renewing its lease and never released the lock. A holder that
-// was cut off from the servers looks the same.
+// Describes the runs under a lock and their holders.
 //
 // Threads: pure functions.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "dexlock/inspection.hpp"
+#include "client/admin/lock_facts.hpp"
 
 namespace dexlock {
-
-// The result is `none` while a run continues, and after a release that stored no outcome.
-enum class RunResult { none, succeeded, failed, crashed, broken };
-
-struct EndedRun {
-  RunResult result = RunResult::none;
-  std::uint64_t token = 0;
-  std::string who{};  // This is set for a run that crashed or was broken. It may contain any bytes.
-};
-
-// Returns the latest run that has ended. A newer run may already hold the lock.
-[[nodiscard]] EndedRun latest_ended_run(const LockStatus& lock);
 
 // Returns the result of one entry in the history of `lock`.
 [[nodiscard]] RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock);
 
 // Returns the newest holder that is not known to have crashed, or null if there is none.
 [[nodiscard]] const HolderStatus* unexpired_holder(const LockStatus& lock);
-
-// Returns true if the lock has a stored outcome, or if its first run seems to have crashed.
-[[nodiscard]] bool is_job_lock(const LockStatus& lock);
 
 // Returns succeeded, failed, crashed or broken. All text for people uses these words.
 [[nodiscard]] std::string_view run_word(RunResult result);

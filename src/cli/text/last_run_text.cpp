@@ -2,33 +2,27 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <utility>
-
-#include "cli/jobs/job_state.hpp"
+#include "base/plural.hpp"
+#include "cli/text/shown_text.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {
 
-bool has_failed_run(const LockStatus& lock) {
-  return is_job_lock(lock) && latest_ended_run(lock).result != RunResult::succeeded;
-}
-
-std::string last_run_summary(const LockStatus& lock) {
-  if (!lock.last_run) {
+std::string last_run_summary(const LockStatus& lock, const JobStates& jobs) {
+  const EndedRun ended = jobs.ended_run(lock);
+  if (ended.result == RunResult::none || !jobs.is_job(lock)) {
     return "";
   }
-  const JobOutcome& outcome = lock.last_run->outcome;
-  const RunResult result = latest_ended_run(lock).result;
+  const LastJob run = lock.last_run.value_or(LastJob());
+  const JobOutcome& outcome = run.outcome;
   std::string text =
-      result == RunResult::crashed || result == RunResult::broken
-          ? std::string(run_word(result))
-          : fmt::format("{} on {} at {}", outcome_result(outcome), outcome.host,
-                        moment_text(unix_time_of(outcome.started + outcome.duration)));
-  if (has_failed_run(lock)) {
-    const auto& success = lock.last_run->last_success;
-    text += "; last success: " + (success ? moment_text(unix_time_of(*success)) : "never");
+      ended.is_lost() ? std::string(run_word(ended.result))
+                      : fmt::format("{} on {} at {}", outcome_result(outcome), outcome.host,
+                                    moment_text(unix_time_of(outcome.started + outcome.duration)));
+  if (ended.result != RunResult::succeeded) {
+    text += "; last success: " +
+            (run.last_success ? moment_text(unix_time_of(*run.last_success)) : "never");
   }
   return text;
 }
@@ -37,17 +31,20 @@ std::string snooze_summary(const JobSnooze& snooze) {
   return "snoozed by " + snooze.who + " until " + moment_text(snooze.until);
 }
 
-std::vector<const LockStatus*> locks_with_runs(const std::vector<LockStatus>& locks) {
-  std::vector<const LockStatus*> found;
-  for (const LockStatus& lock : locks) {
-    if (lock.last_run) {
-      found.push_back(&lock);
-    }
-  }
-  // The addresses keep the locks in the order of their names.
-  std::ranges::sort(found, {},
-                    [](const LockStatus* lock) { return std::pair(!has_failed_run(*lock), lock); });
-  return found;
+std::string sharing_remark(const Sharing& sharing, const char* before, const char* after) {
+  const std::string text =
+      sharing.mode == Sharing::Mode::shared
+          ? "shared"
+          : fmt::format("{} of {}", sharing.permits, plural(sharing.of, "permit"));
+  return sharing.mode == Sharing::Mode::exclusive ? "" : before + text + after;
+}
+
+std::string silence_text(const HolderStatus& holder, const LockFacts& facts) {
+  const auto silence = facts.life_of(holder).silence;
+  // Only this machine's own clock is more precise than a second.
+  return silence && *silence < std::chrono::seconds(1) && silence != holder.heartbeat_age
+             ? "<1 s"
+             : shown_time(silence);
 }
 
 }  // namespace dexlock

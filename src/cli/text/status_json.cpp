@@ -1,11 +1,10 @@
 #include "cli/text/status_json.hpp"
 
-#include <algorithm>
-
 #include "base/message_lines.hpp"
 #include "cli/jobs/job_state.hpp"
 #include "cli/text/last_run_json.hpp"
 #include "cli/text/reservation_json.hpp"
+#include "client/api/availability_verdict.hpp"
 
 namespace dexlock {
 namespace {
@@ -25,13 +24,14 @@ JsonObject holder_object(std::uint64_t token, const std::string& who, const Shar
   return object;
 }
 
-std::string json_of(const HolderStatus& holder) {
+std::string json_of(const HolderStatus& holder, const LockFacts& facts) {
   return holder_object(holder.token, holder.who, holder.sharing)
       .add("timeout_ms", holder.timeout.count())
       .add("stop_timeout_ms", holder.stop_timeout.count())
       .add("heartbeat", holder.heartbeat)
       .add("heartbeat_age_ms", in_ms(holder.heartbeat_age))
       .add("unchanged_ms", in_ms(holder.unchanged))
+      .add("silent_ms", in_ms(facts.life_of(holder).silence))
       .add("lapsed", holder.lapsed)
       .text();
 }
@@ -67,17 +67,16 @@ void add_sharing(JsonObject& object, const Sharing& sharing) {
 
 JsonObject json_answer() { return JsonObject().add("format", kJsonFormat); }
 
-std::string json_of(const LockStatus& lock, const LockJsonContext& context) {
+std::string json_of(const LockStatus& lock, const JobStates& jobs, bool is_confirmed) {
   const auto if_read = [&](const std::string& json) {
-    return context.is_confirmed || lock.shown_by > 0 ? json : "null";
+    return is_confirmed || lock.shown_by > 0 ? json : "null";
   };
   JsonObject object;
   object.add("name", lock.name)
-      .add("held",
-           context.is_confirmed || lock.is_held() ? std::optional(lock.is_held()) : std::nullopt)
+      .add("held", is_confirmed || lock.is_held() ? std::optional(lock.is_held()) : std::nullopt)
       .add_json("last_token", if_read(std::to_string(lock.last_token)))
       .add_if("closed", lock.closed)
-      .add_json("holders", if_read(json_list(lock.holders)))
+      .add_json("holders", if_read(json_list(lock.holders, jobs.facts_of(lock))))
       .add_json("waiters", if_read(json_list(lock.waiters)));
   if (lock.unlisted_waiters > 0) {
     object.add("unlisted_waiters", lock.unlisted_waiters);
@@ -91,18 +90,21 @@ std::string json_of(const LockStatus& lock, const LockJsonContext& context) {
   } else {
     object.add_json("last", "null");
   }
-  if (const auto& snooze = context.snooze) {
-    object.add_json(
-        "snooze",
-        JsonObject().add("who", snooze->who).add("until_ms", snooze->until.count()).text());
+  if (const auto& snooze = jobs.of(lock).snooze) {
+    object.add_json("snooze", json_of(*snooze));
   }
   return object.add("value", lock.value)
       .add("value_token", lock.value ? std::optional(lock.value_token) : std::nullopt)
       .add("shown_by", lock.shown_by)
       .add_json("reservations", if_read(json_list(lock.reservations)))
       .add_json("last_run", last_run_json(lock.last_run))
-      .add_json("last_run_lost", if_read(lock.is_latest_run_lost() ? "true" : "false"))
+      .add_json("last_run_lost",
+                if_read(lock.last_run && jobs.ended_run(lock).is_lost() ? "true" : "false"))
       .text();
+}
+
+std::string json_of(const JobSnooze& snooze) {
+  return JsonObject().add("who", snooze.who).add("until_ms", snooze.until.count()).text();
 }
 
 std::string json_of(const ServerStatus& server) {
@@ -172,21 +174,6 @@ void add_group(JsonObject& object, const ServersStatus& servers) {
       .add("majority", servers.has_majority());
 }
 
-std::string json_troubles(const ServersStatus& servers, const std::vector<std::string>& more) {
-  std::vector<std::string> texts;
-  const auto add = [&](const std::string& text) {
-    if (!text.empty() && std::ranges::find(texts, text) == texts.end()) {
-      texts.push_back(text);
-    }
-  };
-  std::ranges::for_each(servers.problems, add);
-  for (const ServerStatus& server : servers.servers) {
-    add(server.trouble);
-  }
-  std::ranges::for_each(more, add);
-  return json_strings(texts);
-}
-
 std::string json_answer(const ServersStatus& sight) {
   JsonObject object = json_answer();
   object.add_if("configuration", sight.config);
@@ -203,11 +190,11 @@ std::string json_answer(const LocksStatus& sight, const JobStates& jobs) {
   for (const LockStatus& lock : sight.locks) {
     const bool is_confirmed =
         sight.servers.has_majority() || lock.shown_by >= sight.servers.majority;
-    locks.push_back(json_of(lock, {.is_confirmed = is_confirmed, .snooze = jobs.of(lock).snooze}));
+    locks.push_back(json_of(lock, jobs, is_confirmed));
   }
   JsonObject object = json_answer();
   object.add_json("locks", json_array(locks));
-  object.add_json("troubles", json_troubles(sight.servers, sight.troubles));
+  object.add_json("troubles", json_strings(server_troubles(sight.servers, sight.troubles)));
   add_group(object, sight.servers);
   return object.text();
 }
@@ -216,7 +203,7 @@ std::string json_answer(const HistoryStatus& sight, const LockStatus& lock) {
   JsonObject object = json_answer();
   object.add_json("holds", json_list(sight.holds, lock));
   object.add("complete", false);
-  object.add_json("troubles", json_troubles(sight.servers, sight.troubles));
+  object.add_json("troubles", json_strings(server_troubles(sight.servers, sight.troubles)));
   add_group(object, sight.servers);
   return object.text();
 }

@@ -18,12 +18,9 @@ inline constexpr int kJsonFormat = 1;
 // The object of one command, with its format in it.
 [[nodiscard]] JsonObject json_answer();
 
-struct LockJsonContext {
-  bool is_confirmed = true;  // A lock that no majority has returned is never reported as free.
-  std::optional<JobSnooze> snooze{};
-};
-
-[[nodiscard]] std::string json_of(const LockStatus& lock, const LockJsonContext& context = {});
+// A lock that no majority has returned is never reported as free.
+[[nodiscard]] std::string json_of(const LockStatus& lock, const JobStates& jobs, bool is_confirmed);
+[[nodiscard]] std::string json_of(const JobSnooze& snooze);
 [[nodiscard]] std::string json_of(const ServerStatus& server);
 [[nodiscard]] std::string json_of(const HoldStatus& hold, const LockStatus& lock = {});
 [[nodiscard]] std::string json_of(const LockHolder& holder);
@@ -35,13 +32,10 @@ struct LockJsonContext {
 void add_sharing(JsonObject& object, const Sharing& sharing);
 // Adds what is known of the group and the majority.
 void add_group(JsonObject& object, const ServersStatus& servers);
-// The troubles of the servers and `more`, each once.
-[[nodiscard]] std::string json_troubles(const ServersStatus& servers,
-                                        const std::vector<std::string>& more);
 
 // What `status`, `list` and `history` print.
 [[nodiscard]] std::string json_answer(const ServersStatus& sight);
-[[nodiscard]] std::string json_answer(const LocksStatus& sight, const JobStates& jobs = {});
+[[nodiscard]] std::string json_answer(const LocksStatus& sight, const JobStates& jobs);
 // `lock` shows which of the current holders have crashed.
 [[nodiscard]] std::string json_answer(const HistoryStatus& sight, const LockStatus& lock = {});
 

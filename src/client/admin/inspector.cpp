@@ -8,15 +8,14 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/external_store.hpp"
+#include "client/admin/holder_watch.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/lost_servers.hpp"
-#include "client/admin/package_locks.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
 #include "dexlock/inspection.hpp"
 #include "os/wall_time.hpp"
-#include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/record.hpp"
@@ -28,9 +27,25 @@ constexpr std::chrono::milliseconds kMoment{200};
 constexpr std::chrono::milliseconds kLogin{10'000};  // while a live look goes on without it
 constexpr std::chrono::milliseconds kStragglerGrace{600};
 constexpr std::chrono::seconds kLiveWriteInterval{10};
-constexpr std::size_t kRememberedMax = 256;  // a small file each
-// The servers measure a holder's silence with wall clocks, which may be this far apart.
-constexpr std::chrono::minutes kSilenceMargin{5};
+
+// A server that cannot read some locks loses its vote only if one of them then lacks a majority.
+void count_listing_votes(ServersStatus& status, const std::vector<ServerScan>& scans) {
+  std::map<std::string, std::size_t> failures;
+  std::size_t most = 0;
+  for (std::size_t server = 0; server < scans.size(); ++server) {
+    // A server that has connected during the scan was not asked.
+    bool& votes = status.servers[server].votes;
+    votes = votes && scans[server].listed;
+    for (const std::string& name : scans[server].unreadable) {
+      most = std::max(most, failures[name] += votes ? 1U : 0U);
+    }
+  }
+  if (status.voting() < status.majority + most) {
+    for (std::size_t server = 0; server < scans.size(); ++server) {
+      status.servers[server].votes &= scans[server].unreadable.empty();
+    }
+  }
+}
 
 class ClusterInspector final : public JobInspector {
  public:
@@ -38,7 +53,6 @@ class ClusterInspector final : public JobInspector {
                    ConnectionPool* pool, std::shared_ptr<void> resources, bool limits_grow)
       : resources_(std::move(resources)),
         memory_(context.memory),
-        live_(options.live),
         patience_(options.patience),
         write_probe_(options.live ? kLiveWriteInterval : std::chrono::seconds(0)),
         queries_(
@@ -49,7 +63,8 @@ class ClusterInspector final : public JobInspector {
              .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt,
              .is_strict = !limits_grow,
              .is_live = options.live},
-            pool) {}
+            pool),
+        holders_(queries_, context.memory, !options.live) {}
 
   ServersStatus servers() override {
     queries_.connect();
@@ -69,44 +84,13 @@ class ClusterInspector final : public JobInspector {
     if (pattern.empty()) {
       return fail(Errc::bad_argument, "the pattern is empty; leave it out to see all locks");
     }
-    queries_.connect();
-    LocksStatus sight;
-    facts_.clear();
-    const auto scans =
-        scan_locks(queries_, pattern, [&](const std::string& name, const auto& states) {
-          sight.locks.push_back(lock_status(name, states, look(name, states)));
-          note_job_facts(name, states);
-        });
-    find_silent_runs(sight.locks);
-    denied_listings_ =
-        static_cast<std::size_t>(std::ranges::count_if(scans, [](const ServerScan& scan) {
-          return !scan.listed && scan.failures > 0 && scan.only_denied;
-        }));
-    sight.servers = servers_sight(queries_);
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      const ServerScan& scan = scans[server];
-      // One that has greeted meanwhile was not asked.
-      ServerStatus& one = sight.servers.servers[server];
-      one.votes = one.votes && scan.listed && scan.only_denied;
-      if (const auto warning = scan.limit_warning()) {
-        sight.servers.problems.push_back(one.name + ": " + warning->text + "; " + warning->remedy);
-      }
-      for (const Fault& fault : scan.faults) {
-        sight.troubles.push_back(fault.text);
-      }
-      if (scan.failures > scan.faults.size()) {
-        sight.troubles.push_back(one.name + ": " +
-                                 std::to_string(scan.failures - scan.faults.size()) +
-                                 " more locks cannot be read");
-      }
-    }
-    return sight;
+    return read_enough([&] { return read_all(pattern); },
+                       [](const LocksStatus& reading) { return reading.servers.has_majority(); });
   }
 
   Result<OneLockStatus> lock(const std::string& name) override {
     TRY(LockName::parse(name));
-    queries_.connect();
-    return read_one(name);
+    return read_enough([&] { return read_one(name); }, is_confirmed);
   }
 
   Result<HistoryStatus> history(const std::string& name) override {
@@ -165,13 +149,19 @@ class ClusterInspector final : public JobInspector {
     });
   }
 
-  void detect_silent_packages() override { detects_silent_packages_ = true; }
+  void use_server_clocks() override { uses_server_clocks_ = true; }
+
+  void skip_slow_servers(bool skips) override {
+    QueryLimits limits = queries_.limits();
+    limits.grace = skips ? std::optional(kStragglerGrace) : std::nullopt;
+    queries_.set_limits(limits);
+  }
 
   void wait(std::chrono::milliseconds length) override { queries_.pause(length); }
 
   void stop() override { queries_.stop(); }
 
-  [[nodiscard]] const JobFactsByLock& job_facts() const override { return facts_; }
+  [[nodiscard]] const LockFactsByName& lock_facts() const override { return facts_; }
 
   [[nodiscard]] StoreFacts store_facts() const override {
     std::size_t rejections = 0;
@@ -192,10 +182,57 @@ class ClusterInspector final : public JobInspector {
   [[nodiscard]] Instant now() const { return queries_.runtime().now(); }
 
   [[nodiscard]] LockStatus lock_status(const std::string& name,
-                                       const std::vector<ShownState>& shown,
-                                       const Silence& silence) const {
-    return lock_sight(name, shown, queries_.size(), silence, now(),
+                                       const std::vector<ShownState>& shown) const {
+    return lock_sight(name, shown, queries_.size(), now(),
                       unix_time_of(queries_.runtime().wall_now()));
+  }
+
+  // If a lock is damaged on one of the quick servers, a slow one may complete its majority.
+  template <class Read, class Test>
+  std::invoke_result_t<Read> read_enough(const Read& read, const Test& is_enough) {
+    queries_.connect();
+    const std::size_t voters = queries_.voters().size();
+    auto reading = read();
+    if (queries_.limits().grace && voters >= majority(queries_.size()) && !is_enough(reading) &&
+        std::min(voters, queries_.voters().size()) < queries_.size()) {
+      skip_slow_servers(false);
+      queries_.start_connecting(/*follows_group=*/false, /*is_urgent=*/true);
+      queries_.connect();
+      reading = read();
+      skip_slow_servers(true);
+    }
+    return reading;
+  }
+
+  LocksStatus read_all(const std::string& pattern) {
+    LocksStatus sight;
+    facts_.clear();
+    const auto scans =
+        scan_locks(queries_, pattern, [&](const std::string& name, const auto& states) {
+          sight.locks.push_back(note_lock(name, states));
+        });
+    denied_listings_ =
+        static_cast<std::size_t>(std::ranges::count_if(scans, [](const ServerScan& scan) {
+          return !scan.listed && scan.failures > 0 && scan.only_denied;
+        }));
+    sight.servers = servers_sight(queries_);
+    count_listing_votes(sight.servers, scans);
+    holders_.judge(sight.locks, facts_, uses_server_clocks_);
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const ServerScan& scan = scans[server];
+      const std::string& name = sight.servers.servers[server].name;
+      if (const auto warning = scan.limit_warning()) {
+        sight.servers.problems.push_back(name + ": " + warning->text + "; " + warning->remedy);
+      }
+      for (const Fault& fault : scan.faults) {
+        sight.troubles.push_back(fault.text);
+      }
+      if (scan.failures > scan.faults.size()) {
+        sight.troubles.push_back(name + ": " + std::to_string(scan.failures - scan.faults.size()) +
+                                 " more locks cannot be read");
+      }
+    }
+    return sight;
   }
 
   OneLockStatus read_one(const std::string& name) {
@@ -217,11 +254,21 @@ class ClusterInspector final : public JobInspector {
     for (const auto& [server, one] : shown) {
       all.push_back(one);
     }
-    const Silence silence = look(name, all);
+    sight.lock = note_lock(name, all);
+    holders_.judge(std::span(&sight.lock, 1), facts_, uses_server_clocks_);
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       LockOnServer on_server;
       if (shown.contains(server)) {
-        on_server.lock = lock_status(name, {shown[server]}, silence);
+        on_server.lock = lock_status(name, {shown[server]});
+        // One server cannot show whether a holder has lapsed.
+        for (HolderStatus& copy : on_server.lock->holders) {
+          const auto holder =
+              std::ranges::find(sight.lock.holders, copy.token, &HolderStatus::token);
+          if (holder != sight.lock.holders.end()) {
+            copy.unchanged = holder->unchanged;
+            copy.lapsed = holder->lapsed;
+          }
+        }
       } else if (troubles.contains(server)) {
         on_server.trouble = troubles[server];
       } else {
@@ -234,103 +281,30 @@ class ClusterInspector final : public JobInspector {
       }
       sight.on_server.push_back(std::move(on_server));
     }
-    sight.lock = lock_status(name, all, silence);
-    note_job_facts(name, all);
-    find_silent_runs(std::span(&sight.lock, 1));
     return sight;
   }
 
-  void note_job_facts(const std::string& name, const std::vector<ShownState>& shown) {
-    JobFacts facts = dexlock::job_facts(newest_shown_record(shown));
-    if (facts.schedule || facts.has_run_repeatedly) {
-      facts_[name] = std::move(facts);
+  LockStatus note_lock(const std::string& name, const std::vector<ShownState>& shown) {
+    LockStatus lock = lock_status(name, shown);
+    holders_.observe(lock, shown);
+    if (JobFacts job = job_facts(newest_shown_record(shown));
+        job.schedule || job.has_run_repeatedly) {
+      facts_[name] = {std::move(job)};
     } else {
       facts_.erase(name);
     }
-  }
-
-  // A monitor without saved state could otherwise take a crashed run for a running one until the
-  // next run is due. The servers' report only serves this display, and never an eviction.
-  void find_silent_runs(std::span<LockStatus> locks) {
-    std::map<LockStatus*, std::vector<std::chrono::milliseconds>> reports;
-    for (LockStatus& lock : locks) {
-      const auto facts = facts_.find(lock.name);
-      const bool is_monitored =
-          (facts != facts_.end() && facts->second.schedule) ||
-          (detects_silent_packages_ && package_role(lock.name) != PackageRole::none);
-      if (!is_monitored || lock.holders.size() != 1 || lock.holders.front().lapsed ||
-          lock.holders.front().heartbeat_age) {
-        continue;
-      }
-      for (const std::size_t server : queries_.voters()) {
-        queries_.ask(server, AskQuiet{queries_.place(server), lock.name},
-                     [&times = reports[&lock]](const Told& told) {
-                       if (const auto* quiet = std::get_if<Quiet>(&told)) {
-                         times.push_back(quiet->time);
-                       }
-                     });
-      }
-    }
-    if (reports.empty()) {
-      return;
-    }
-    queries_.settle();
-    const std::size_t needed = majority(queries_.size());
-    for (auto& [lock, times] : reports) {
-      std::ranges::sort(times, std::ranges::greater());
-      HolderStatus& holder = lock->holders.front();
-      if (times.size() >= needed &&
-          times[needed - 1] >= holder.timeout + holder.stop_timeout + kSilenceMargin) {
-        holder.lapsed = true;
-        holder.unchanged = times[needed - 1];
-        facts_[lock->name].runs[holder.token].is_presumed_dead = true;
-      }
-    }
-  }
-
-  // What is known of the holders' silence. One that looks again and again remembers by itself.
-  Silence look(const std::string& name, const std::vector<ShownState>& shown) {
-    const bool held = std::ranges::any_of(
-        shown, [](const ShownState& one) { return !record_of(one.state).is_free(); });
-    std::vector<std::string> incarnations;
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      const auto& greeting = queries_.server(server).greeting;
-      incarnations.push_back(greeting ? greeting->identity.incarnation : "");
-    }
-    const std::string file = key_file_name(name);
-    const auto seen = seen_.find(name);
-    std::optional<SeenLock> before;
-    if (held) {
-      before = seen != seen_.end() ? seen->second : memory_.seen(file);
-    }
-    const auto& group = queries_.assembly().group();
-    Silence silence(std::move(before), group ? group->id : "", std::move(incarnations));
-    for (const ShownState& one : shown) {
-      silence.saw(one.server, one.state, one.at);
-    }
-    if (!held) {
-      seen_.erase(name);
-    } else if (auto news = silence.news()) {
-      if (!live_ && remembered_ < kRememberedMax) {
-        ++remembered_;
-        memory_.remember_seen(file, *news);
-      }
-      seen_[name] = std::move(*news);
-    }
-    return silence;
+    return lock;
   }
 
   const std::shared_ptr<void> resources_;
   const HostMemory memory_;
-  const bool live_;
   const std::chrono::milliseconds patience_;
-  bool detects_silent_packages_ = false;
-  std::size_t remembered_ = 0;            // files that were written
-  std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
-  JobFactsByLock facts_;
+  bool uses_server_clocks_ = false;
+  LockFactsByName facts_;
   std::size_t denied_listings_ = 0;
   WriteProbe write_probe_;
   BlockingQueries queries_;
+  HolderWatch holders_;
 };
 
 }  // namespace

@@ -1,5 +1,4 @@
-// An Inspector that also collects what reports about jobs need. These facts are not members of
-// LockStatus, so that programs which were linked with an earlier version keep working.
+// An Inspector that also collects what reports need.
 //
 // Threads: as Inspector.
 #pragma once
@@ -8,8 +7,8 @@
 #include <memory>
 #include <optional>
 
+#include "client/admin/lock_facts.hpp"
 #include "dexlock/inspection.hpp"
-#include "protocol/record/job_schedule.hpp"
 
 namespace dexlock {
 
@@ -30,7 +29,7 @@ class JobInspector : public Inspector {
       bool limits_grow = false);
 
   // Returns the facts from the latest reading of each lock. locks() drops all earlier readings.
-  [[nodiscard]] virtual const JobFactsByLock& job_facts() const = 0;
+  [[nodiscard]] virtual const LockFactsByName& lock_facts() const = 0;
 
   // Returns what the connections and the latest call of locks() show about the servers.
   [[nodiscard]] virtual StoreFacts store_facts() const = 0;
@@ -46,13 +45,16 @@ class JobInspector : public Inspector {
   // Waits for the logins that a live reading does not wait for, so that the first one is true.
   virtual void await_connections() = 0;
 
-  // Makes later readings treat failover packages like scheduled jobs, whose holder counts as lapsed
-  // if the servers report a long silence. That relies on wall clocks, so use it only for alerts.
-  virtual void detect_silent_packages() = 0;
+  // Makes later readings ask the servers about the silence of all holders, and not only of
+  // scheduled jobs. Their answers use wall clocks, so never call this for a decision.
+  virtual void use_server_clocks() = 0;
 
-  [[nodiscard]] JobFacts facts_of(const std::string& name) const {
-    const auto found = job_facts().find(name);
-    return found == job_facts().end() ? JobFacts() : found->second;
+  // Sets InspectorOptions::majority_is_enough for later readings.
+  virtual void skip_slow_servers(bool skips) = 0;
+
+  [[nodiscard]] LockFacts facts_of(const std::string& name) const {
+    const auto found = lock_facts().find(name);
+    return found == lock_facts().end() ? LockFacts() : found->second;
   }
 };
 

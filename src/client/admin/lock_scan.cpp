@@ -149,6 +149,9 @@ class LockScan {
           show(server, slot, answer->state, queries_.runtime().now());
         } else {
           note(server, std::get<Fault>(reply));
+          if (std::get<Fault>(reply).kind != FaultKind::denied) {
+            results_[server].unreadable.push_back(batch_[slot].first);
+          }
         }
       });
     }

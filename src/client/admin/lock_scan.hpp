@@ -21,12 +21,13 @@
 namespace dexlock {
 
 struct ServerScan {
-  bool listed = false;            // The server has sent all of its names.
-  std::size_t names = 0;          // that match the pattern
-  std::size_t failures = 0;       // Requests that it answered with a fault.
-  std::vector<Fault> faults;      // the first few of them
-  bool only_denied = true;        // Every fault was a refusal by the permissions.
-  std::size_t names_at_once = 0;  // See LockPage.
+  bool listed = false;                  // The server has sent all of its names.
+  std::size_t names = 0;                // that match the pattern
+  std::size_t failures = 0;             // Requests that it answered with a fault.
+  std::vector<Fault> faults;            // the first few of them
+  std::vector<std::string> unreadable;  // It failed to return these locks, but did not deny them.
+  bool only_denied = true;              // Every fault was a refusal by the permissions.
+  std::size_t names_at_once = 0;        // See LockPage.
 
   // Returns a warning if the server has half as many names as a client can list.
   [[nodiscard]] std::optional<Diagnosis> limit_warning() const;

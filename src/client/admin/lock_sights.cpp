@@ -11,9 +11,7 @@
 #include "client/ops/record_description.hpp"
 #include "os/of_this_process.hpp"
 #include "protocol/lease/beat_number.hpp"
-#include "protocol/lease/timing.hpp"
 #include "protocol/record/annotations.hpp"
-#include "protocol/record/quorum.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/record/ticket_lists.hpp"
 
@@ -42,21 +40,8 @@ const State& newest_of(const std::vector<ShownState>& shown) {
   return std::ranges::max_element(shown, std::less(), rank)->state;
 }
 
-// By this machine's clock, where a majority of the stores is here: a name of a host proves nothing,
-// and of a newer heartbeat a majority would show one.
-bool has_lapsed_by_age(const HolderStatus& sight, const Holder& holder,
-                       const std::vector<ShownState>& shown, std::size_t servers) {
-  const auto witnesses = std::ranges::count_if(shown, [&](const ShownState& one) {
-    return one.same_machine && record_of(one.state).find(holder.token) != nullptr;
-  });
-  return sight.heartbeat_age &&
-         *sight.heartbeat_age >= observation_time(holder.terms, true, kDriftPpm) + kBeatUnit &&
-         static_cast<std::size_t>(witnesses) >= majority(servers);
-}
-
 HolderStatus holder_sight(const Record& record, const Holder& holder,
-                          const std::vector<ShownState>& shown, std::size_t servers,
-                          const Silence& silence, const Instant& now) {
+                          const std::vector<ShownState>& shown, const Instant& now) {
   HolderStatus sight{.token = holder.token.value,
                      .who = who_or_id(holder.who, holder.client),
                      .sharing = sharing_of(record, holder.token),
@@ -74,9 +59,6 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
   if (here && sight.heartbeat) {
     sight.heartbeat_age = age_of(*sight.heartbeat, now);
   }
-  sight.unchanged = silence.unchanged(holder, now);
-  sight.lapsed =
-      silence.has_lapsed(holder, now) || has_lapsed_by_age(sight, holder, shown, servers);
   return sight;
 }
 
@@ -97,8 +79,7 @@ Record newest_shown_record(const std::vector<ShownState>& shown) {
 }
 
 LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,
-                      std::size_t servers, const Silence& silence, const Instant& now,
-                      WallTime wall_now) {
+                      std::size_t servers, const Instant& now, WallTime wall_now) {
   LockStatus sight{.name = name};
   if (shown.empty()) {
     return sight;
@@ -108,7 +89,7 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
   sight.last_token = latest_token(record, Epoch{newest.promised.epoch}).value;
   sight.closed = record.gate.state == GateState::open ? "" : gate_text(record.gate);
   for (const Holder& holder : record.holders) {
-    sight.holders.push_back(holder_sight(record, holder, shown, servers, silence, now));
+    sight.holders.push_back(holder_sight(record, holder, shown, now));
   }
   std::vector<Ticket> tickets;
   TicketLists lists(servers);

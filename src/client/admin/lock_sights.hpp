@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/ops/silence.hpp"
 #include "dexlock/inspection.hpp"
+#include "protocol/lease/timing.hpp"
 #include "protocol/paxos/message.hpp"
 
 namespace dexlock {
@@ -21,10 +21,9 @@ struct ShownState {
 };
 
 // By the newest record of `shown`; heartbeats and waiters of all of them. `servers`: so many are
-// configured. `silence`: has seen all of `shown`.
+// configured. HolderWatch decides whether a holder has lapsed.
 [[nodiscard]] LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,
-                                    std::size_t servers, const Silence& silence, const Instant& now,
-                                    WallTime wall_now);
+                                    std::size_t servers, const Instant& now, WallTime wall_now);
 
 // Returns the record that lock_sight() describes.
 [[nodiscard]] Record newest_shown_record(const std::vector<ShownState>& shown);

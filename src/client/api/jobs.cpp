@@ -259,9 +259,15 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
   const auto snooze = until.transform([&](WallTime end) {
     return JobSnooze{who.substr(0, who.find(" pid ")), end};
   });
-  auto stored = change_record(name, [snooze](const Record& base, const ReleaseSpec& as) {
-    return store_snooze(base, snooze, as.op);
-  });
+  auto stored =
+      change_record(name, [snooze, now = wall_time()](const Record& base, const ReleaseSpec& as) {
+        // A snooze that ends early stays on record, because it excuses the runs that were due before.
+        auto ended = stored_schedule(base).value_or(StoredSchedule()).snooze;
+        if (ended) {
+          ended->until = std::min(ended->until, now);
+        }
+        return store_snooze(base, snooze ? snooze : ended, as.op);
+      });
   if (!stored && stored.error().code == Errc::lease_lost) {
     return fail(Errc::bad_config, "cannot snooze " + name +
                                       ", because the lock has no schedule; check its name with "

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "client/admin/lock_sights.hpp"
+#include "client/admin/holder_watch.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/api/current_record.hpp"
 #include "client/engine/quorum_status.hpp"
@@ -39,7 +39,7 @@ struct HolderTimes {
   }
 };
 
-LockInfo lock_info_of(const LockStatus& lock, HolderTimes times, std::size_t servers) {
+LockInfo lock_info_of(const LockStatus& lock, const HolderTimes& times, std::size_t servers) {
   LockInfo info{.waiter_count = lock.waiter_count(),
                 .reservations = lock.reservations,
                 .closed = lock.closed};
@@ -49,18 +49,12 @@ LockInfo lock_info_of(const LockStatus& lock, HolderTimes times, std::size_t ser
                             .who = holder.who,
                             .sharing = holder.sharing,
                             .timeout = holder.timeout,
+                            .silent_for = reported_silence(lock, holder, times.silences, servers),
                             .is_stand_in = holder.is_stand_in});
     const auto hold = std::ranges::find(holds, holder.token, &HoldStatus::token);
     if (hold != holds.end() && hold->from && !holder.is_stand_in) {
       info.holders.back().since = std::chrono::system_clock::time_point(*hold->from);
     }
-  }
-  // A server has one time for all holders, and a renewal needs to reach only a majority.
-  if (const std::size_t needed = majority(servers); lock.holders.size() == 1 &&
-                                                    !lock.holders.front().is_stand_in &&
-                                                    times.silences.size() >= needed) {
-    std::ranges::sort(times.silences, std::ranges::greater());
-    info.holders.front().silent_for = times.silences[needed - 1];
   }
   for (const WaiterStatus& waiter : lock.waiters) {
     info.waiters.push_back({waiter.who, waiter.sharing});
@@ -207,9 +201,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
       fail_step(here.error());
       return;
     }
-    const Silence unobserved(std::nullopt, "", std::vector<std::string>(servers_));
-    LockStatus lock =
-        lock_sight(name(), states, servers_, unobserved, now(), wall_time_of(runtime()));
+    LockStatus lock = lock_sight(name(), states, servers_, now(), wall_time_of(runtime()));
     // A link to a compare-and-swap store caches the key that names the group, so an emptied store
     // looks like an unused lock. A ping makes the next read check that key.
     if (!lock.is_held() && !lock.last && cluster().servers().capabilities(0).hides_group &&

@@ -53,15 +53,9 @@ KeyOnLock key_on_lock(const std::string& name, const std::string& key,
 }
 
 Error key_survey_outage(const ServersStatus& servers) {
-  std::string text = "cannot search for the key's reservations";
-  for (const std::string& problem : servers.problems) {
-    text += " | " + problem;
-  }
-  for (const ServerStatus& server : servers.servers) {
-    text += server.trouble.empty() ? "" : " | " + server.trouble;
-  }
   return {servers.usable ? Errc::no_quorum : Errc::bad_config,
-          text + " | " + availability_verdict(servers)};
+          "cannot search for the key's reservations" + server_errors(servers) + " | " +
+              availability_verdict(servers)};
 }
 
 // Every reservation is on a majority of the servers, so any complete majority shows all of them.

@@ -66,10 +66,7 @@ std::string lock_text(const LockStatus& lock) {
 
 // What the newest record says; nothing without a majority.
 std::string summary(const OneLockStatus& seen) {
-  // A server can vote and still fail to return this lock, if it is damaged or access is denied.
-  const auto copies = std::ranges::count_if(
-      seen.on_server, [](const LockOnServer& one) { return one.lock.has_value(); });
-  if (!seen.servers.has_majority() || std::cmp_less(copies, seen.servers.majority)) {
+  if (!is_confirmed(seen)) {
     return "";
   }
   std::string holders;
@@ -88,16 +85,16 @@ std::string summary(const OneLockStatus& seen) {
                                    : fmt::format("reserved under {} keys", reservations.size()));
 }
 
-std::string last_run_lines(const LockStatus& lock) {
+std::string last_run_lines(const LockStatus& lock, const JobFacts& facts) {
   if (!lock.last_run) {
     return "";
   }
   const LastJob& run = *lock.last_run;
   std::string text = "  last run: ";
-  if (lock.last && lock.is_latest_run_lost()) {
+  if (const EndedRun ended = latest_ended_run(lock, facts); ended.is_lost()) {
     text += fmt::format(
-        "token {} was lost, because {}; its outcome is unknown\n  earlier run: ", lock.last->token,
-        lock.last->how == "broken" ? "the lock was broken" : "its lease expired");
+        "token {} was lost, because {}; its outcome is unknown\n  earlier run: ", ended.token,
+        ended.result == RunResult::broken ? "the lock was broken" : "its lease expired");
   }
   return text +
          fmt::format("token {} {} on {}; started {}, took {}\n  last success: {}\n", run.token,
@@ -119,6 +116,7 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
   TRY(LockName::parse(options.name));
   const auto own = own_hold(options.name, options.owner);
   TRY_ASSIGN(const auto inspector, JobInspector::open(inspecting, options.keeper, limits_grow));
+  inspector->use_server_clocks();
   TRY_ASSIGN(const auto seen, inspector->lock(options.name));
   const ServersStatus& servers = seen.servers;
   if (!servers.usable) {
@@ -135,7 +133,7 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
             (shown.lock ? lock_text(*shown.lock)
                         : one_line(without_server_name(shown.trouble, name)) + '\n');
   }
-  const JobFacts facts = inspector->facts_of(options.name);
+  const LockFacts facts = inspector->facts_of(options.name);
   if (const auto& schedule = facts.schedule; schedule && !facts.is_moved) {
     text += "  schedule: " + one_line(schedule->text()) +
             (schedule->grace ? ", grace period " + duration_text(*schedule->grace) : "") + '\n';
@@ -144,7 +142,7 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
           "  snoozed by " + one_line(snooze->who) + " until " + moment_text(snooze->until) + '\n';
     }
   }
-  text += last_run_lines(seen.lock);
+  text += last_run_lines(seen.lock, facts);
   for (const HolderStatus& holder : seen.lock.holders) {
     if (holder.lapsed) {
       text += fmt::format("  token {}: {}\n", holder.token, holder.lapse());

@@ -10,7 +10,6 @@
 #include "base/message_lines.hpp"
 #include "base/plural.hpp"
 #include "client/host/who_text.hpp"
-#include "client/ops/silence.hpp"
 #include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
 #include "protocol/record/migration.hpp"
@@ -306,6 +305,18 @@ std::vector<LockHolder> shown_holders(const Record& record) {
                      .unchanged = std::nullopt});
   }
   return shown;
+}
+
+std::optional<std::chrono::milliseconds> unchanged_for(const Observer& observer, Instant now) {
+  std::optional<std::chrono::milliseconds> shortest;
+  for (const auto& sighting : observer.sightings()) {
+    if (sighting) {
+      const auto since = std::chrono::duration_cast<std::chrono::milliseconds>(
+          elapsed_for_observer(sighting->since, now));
+      shortest = std::min(shortest.value_or(since), since);
+    }
+  }
+  return shortest;
 }
 
 std::vector<LockHolder> shown_holders(const Session& session, Instant now) {

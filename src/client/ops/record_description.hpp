@@ -57,6 +57,9 @@ namespace dexlock {
 
 // With how long each has been seen without a sign of life.
 [[nodiscard]] std::vector<LockHolder> shown_holders(const Session& session, Instant now);
+// Returns the time since the latest change that any server has shown.
+[[nodiscard]] std::optional<std::chrono::milliseconds> unchanged_for(const Observer& observer,
+                                                                     Instant now);
 
 // The newest record that `session` has been shown; what a majority has may be newer.
 [[nodiscard]] Record newest_record(const Session& session);

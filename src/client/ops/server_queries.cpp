@@ -141,14 +141,14 @@ ServerQueries::~ServerQueries() {
   }
 }
 
-void ServerQueries::start_connecting(bool follows_group) {
+void ServerQueries::start_connecting(bool follows_group, bool is_urgent) {
   // The handshake may predate the current epoch. A dashboard may also predate the group itself.
   const bool may_have_joined =
       follows_group || (assembly_.group() && assembly_.group()->epoch.value > 1);
   for (std::size_t index = 0; index < size(); ++index) {
     const ConnectionState& one = server(index);
     connections_[index].destroy_closed_links();
-    const bool is_due = steady_now() - one.opened >= kReconnectPause;
+    const bool is_due = is_urgent || steady_now() - one.opened >= kReconnectPause;
     const bool may_be_stale =
         queues_[index].was_denied || (may_have_joined && !assembly().votes(index));
     if (queues_[index].outdated ||

@@ -54,7 +54,8 @@ class ServerQueries {
 
   // Connects to each server that is not connected, unless it has just failed. With `follows_group`,
   // a server without a vote is reconnected too, because it may have joined the group since.
-  void start_connecting(bool follows_group);
+  // With `is_urgent`, a recent failure does not postpone the attempt.
+  void start_connecting(bool follows_group, bool is_urgent = false);
   // Replaces the list with the members of `group`. Returns false if their addresses are unusable.
   [[nodiscard]] bool move_to(const Group& group);
 

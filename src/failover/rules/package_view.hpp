@@ -22,7 +22,6 @@ struct HostView {
   bool confirmed = false;  // and a sign of life was seen just now
   bool guarded = false;    // its guard holds the package's lock, with a supervisor or without
   std::chrono::milliseconds silent{};  // at least so long none was seen
-  std::optional<std::uint32_t> beat;   // the number of the latest one
   HostReport report;
   // The supervisor has lost its lease, as after a database failover, and cannot report yet.
   bool is_blocked = false;

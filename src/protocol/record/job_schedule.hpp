@@ -96,8 +96,6 @@ struct JobFacts {
   struct Run {
     ClientId client;
     std::optional<WallTime> start{};
-    // The servers have not received a heartbeat for a long time by their own clocks.
-    bool is_presumed_dead = false;
   };
 
   bool has_run_repeatedly = false;
@@ -113,8 +111,5 @@ struct JobFacts {
 };
 
 [[nodiscard]] JobFacts job_facts(const Record& record);
-
-// A lock without any facts has no entry.
-using JobFactsByLock = std::map<std::string, JobFacts>;
 
 }  // namespace dexlock

@@ -14,7 +14,7 @@ before_break_a_lock() {
   dex-lock run report -- true
   holding deploy.sh --timeout 10m deploy
   stands_for 'token 3' "$(dex-lock break deploy 2>&1 | grep -oE 'token [0-9]+$')"
-  varies '(?:, no heartbeat seen by this host for .+)?'
+  varies '(?:, last heartbeat .+ ago)?'
 }
 
 # A stalled `run` soon loses its place in the queue. A script with a long step keeps it.

@@ -57,7 +57,8 @@ class JobOracle {
     for (std::size_t index = 0; deadline(index) + 3 * kHour < reports_.back().at; ++index) {
       if (!has_success_in_time(index, kMargin)) {
         ++missed;
-        EXPECT_TRUE(was_reported(index)) << "missed " << seconds_of(due_[index]);
+        EXPECT_TRUE(was_reported(index) || was_snoozed(index))
+            << "missed " << seconds_of(due_[index]);
       }
     }
     for (const Report& report : reports_) {
@@ -119,6 +120,13 @@ class JobOracle {
     // The success of an earlier run does not excuse a run that has failed.
     return !has_success_in_time(index, -kMargin) || (!grace_ && has_run_near(due_[index], is_own) &&
                                                      !has_run_near(due_[index], is_own_success));
+  }
+
+  // A snooze excuses the runs that were due before its end, and not reported before its start.
+  [[nodiscard]] bool was_snoozed(std::size_t index) const {
+    return std::ranges::any_of(snoozes_, [&](const auto& snooze) {
+      return due_[index] < snooze.second && snooze.first <= deadline(index) + 3 * kHour;
+    });
   }
 
   [[nodiscard]] bool was_reported(std::size_t index) const {

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cli/inspect/site_reading.hpp"
 #include "cli/text/failover_text.hpp"
 
 namespace dexlock::cluster_view_test {
@@ -14,11 +15,14 @@ using testing::Not;
 
 HolderSight holder(std::uint32_t beat) { return {.token = 1, .timeout = 5s, .heartbeat = beat}; }
 
-PackageViews views_of(const HolderSight& sight) {
+PackageViews views_of(const HolderSight& sight, const HolderLife& life = {}) {
   LockSight lock{.name = report_of("web", "a"),
                  .holders = {sight},
                  .value = text_of(HostReport{.state = PackageState::running, .token = 7})};
-  return package_views({lock});
+  SiteReading site{.locks = {.locks = {lock}}, .packages = package_views({lock})};
+  site.jobs = JobStates({lock}, {{lock.name, {{}, {{sight.token, life}}}}}, {});
+  note_heartbeats(site);
+  return site.packages;
 }
 
 TEST(ClusterViewTest, AHostWhoseLeaseGoesOnIsNotConfirmedByThat) {
@@ -30,12 +34,8 @@ TEST(ClusterViewTest, AHostWhoseLeaseGoesOnIsNotConfirmedByThat) {
 }
 
 TEST(ClusterViewTest, ANewSignOfLifeConfirmsIt) {
-  const PackageViews before = views_of(holder(10));
-  PackageViews same = views_of(holder(10));
-  confirm(same, before);
-  EXPECT_FALSE(same.at("web").hosts.front().confirmed);
-  PackageViews later = views_of(holder(20));
-  confirm(later, before);
+  EXPECT_FALSE(views_of(holder(10), {.silence = 1s}).at("web").hosts.front().confirmed);
+  const PackageViews later = views_of(holder(20), {.silence = 1s, .has_renewed = true});
   EXPECT_TRUE(later.at("web").hosts.front().confirmed);
   EXPECT_THAT(failover_table(later), Not(HasSubstr("confirmed")));
   EXPECT_THAT(failover_json(later), HasSubstr(R"("confirmed":true)"));
@@ -49,14 +49,14 @@ TEST(ClusterViewTest, OneOfThisMachineIsConfirmedByItsClock) {
   old.heartbeat_age = 4s;
   old.unchanged = 3s;
   EXPECT_FALSE(views_of(old).at("web").hosts.front().confirmed);
-  EXPECT_THAT(failover_table(views_of(old)), HasSubstr("running, not heard for 4 s"));
+  EXPECT_THAT(failover_table(views_of(old, {.silence = 4s})),
+              HasSubstr("running, not heard for 4 s"));
 }
 
 TEST(ClusterViewTest, OneWhoseLeaseIsOverIsNeitherAliveNorConfirmed) {
   HolderSight lapsed = holder(20);
   lapsed.lapsed = true;
-  PackageViews views = views_of(lapsed);
-  confirm(views, views_of(holder(10)));
+  const PackageViews views = views_of(lapsed, {.silence = 1s, .has_renewed = true});
   EXPECT_FALSE(views.at("web").hosts.front().alive);
   EXPECT_FALSE(views.at("web").hosts.front().confirmed);
   EXPECT_THAT(failover_table(views), HasSubstr("no supervisor"));

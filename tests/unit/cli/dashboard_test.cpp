@@ -139,8 +139,9 @@ TEST(Dashboard, PutsProblemsFirstAndOmitsEmptySections) {
   look.servers.servers = {{.name = "f-down"}};
   const std::string html = dashboard_html({.look = &look});
   std::size_t previous = 0;
-  for (const char* text : {"f-down", "e-crashed", ">crashed<", "d-awaited", "c-held", "b-reserved",
-                           "<details id=\"free-all\">", "a-free"}) {
+  for (const char* text :
+       {"f-down", ">no majority<", ">unavailable<", "e-crashed", ">crashed<", "d-awaited", "c-held",
+        "b-reserved", "<details id=\"free-all\">", "a-free"}) {
     ASSERT_THAT(html, HasSubstr(text));
     EXPECT_GT(html.find(text), previous) << text;
     previous = html.find(text);
@@ -204,8 +205,9 @@ TEST(Dashboard, ShowsTheScheduleOfALateJobAndHowItFailed) {
   DashboardLook look;
   look.at = hours(51);
   look.locks.locks = {{.name = "a", .last_token = 1, .last_run = LastJob{1, outcome}}};
-  look.job_facts["a"].schedule = {"@daily", "UTC", DueTime(hours(48)), false, hours(2)};
-  look.jobs = JobStates(look.locks.locks, look.job_facts, look.at);
+  LockFactsByName facts;
+  facts["a"].schedule = {"@daily", "UTC", DueTime(hours(48)), false, hours(2)};
+  look.jobs = JobStates(look.locks.locks, facts, look.at);
   const std::string html = dashboard_html({.look = &look});
   EXPECT_THAT(html, HasSubstr("@daily (UTC), grace period 2 h"));
   EXPECT_THAT(html.substr(0, html.find(R"(id="runs")")),

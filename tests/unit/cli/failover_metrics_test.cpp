@@ -10,6 +10,10 @@
 namespace dexlock::failover_metrics_test {
 namespace {
 
+std::string metrics_of(const std::vector<LockStatus>& locks) {
+  return failover_metrics({.locks = {.locks = locks}, .packages = package_views(locks)});
+}
+
 std::string metrics_with_free_locks(int count) {
   std::vector<LockStatus> locks;
   locks.reserve(static_cast<std::size_t>(count) + 4);
@@ -20,7 +24,7 @@ std::string metrics_with_free_locks(int count) {
   locks.push_back({.name = "held", .last_token = 1, .holders = {HolderStatus{}}});
   locks.push_back({.name = "nightly", .last_token = 30});
   locks.push_back({.name = "queued", .last_token = 1, .waiters = {WaiterStatus{}}});
-  return failover_metrics({}, locks);
+  return metrics_of(locks);
 }
 
 TEST(FailoverMetricsTest, ListEveryLockOfASmallInstallation) {
@@ -51,7 +55,7 @@ TEST(FailoverMetricsTest, KeepRecurringJobsAndOldReservationsAmongManyLocks) {
                        .reservations = {{.since = early + std::chrono::hours(1)}},
                        .last_run = LastJob{}});
     }
-    return failover_metrics({}, locks);
+    return metrics_of(locks);
   };
   const std::string text = metrics(3'000);
   EXPECT_EQ(std::ranges::count(text, '\n'), std::ranges::count(metrics(1'000), '\n'));
@@ -64,9 +68,9 @@ TEST(FailoverMetricsTest, KeepRecurringJobsAndOldReservationsAmongManyLocks) {
 
 TEST(FailoverMetricsTest, ShowAPackageAsBlockedAndInactiveAfterADatabaseFailover) {
   const HolderStatus stand_in{.token = 900, .is_stand_in = true};
-  const std::string text = failover_metrics(
-      {}, {{.name = "failover/web", .holders = {stand_in}},
-           {.name = "failover/web/host/a", .holders = {stand_in}, .value = "host1 state=running"}});
+  const std::string text = metrics_of(
+      {{.name = "failover/web", .holders = {stand_in}},
+       {.name = "failover/web/host/a", .holders = {stand_in}, .value = "host1 state=running"}});
   for (const char* line : {R"(blocked{package="web"} 1)", R"(active{package="web",host="a"} 0)",
                            R"(state{package="web",host="a",state="running"} 0)"}) {
     EXPECT_TRUE(text.contains(std::string("\ndexlock_failover_") + line + '\n')) << line;

@@ -7,9 +7,9 @@
 namespace dexlock::job_reasons_test {
 namespace {
 
-std::string words(const LockStatus& lock, const LockStatus& earlier = {}) {
+std::string words(const LockStatus& lock, const LockFacts& facts = {}) {
   std::string text;
-  for (const JobReason& reason : job_reasons(lock, earlier)) {
+  for (const JobReason& reason : job_reasons(lock, facts)) {
     text += (text.empty() ? "" : " ") + reason.word;
   }
   return text;
@@ -28,11 +28,9 @@ TEST(JobReasons, OnlyTheLatestRunThatEndedCounts) {
 }
 
 TEST(JobReasons, AHolderIsOnlyKnownToRunAfterANewHeartbeat) {
-  const LockStatus earlier{.holders = {{.token = 1, .heartbeat = 7}}};
-  EXPECT_EQ(words(earlier, earlier), "held");
-  EXPECT_EQ(words({.holders = {{.token = 1, .heartbeat = 8}}}, earlier), "running");
-  // A server that restarts forgets the heartbeats.
-  EXPECT_EQ(words({.holders = {{.token = 1}}}, earlier), "held");
+  const LockStatus lock{.holders = {{.token = 1, .heartbeat = 7}}};
+  EXPECT_EQ(words(lock), "held");
+  EXPECT_EQ(words(lock, {{}, {{1, {.has_renewed = true}}}}), "running");
 }
 
 TEST(JobReasons, ListsEveryReasonThatApplies) {
@@ -40,26 +38,24 @@ TEST(JobReasons, ListsEveryReasonThatApplies) {
                    .holders = {{.token = 2}},
                    .last = LastHolderStatus{.token = 1, .how = "expired"},
                    .reservations = {{.key = "a"}}}),
-            "crashed running frozen reserved");
+            "crashed held frozen reserved");
   EXPECT_EQ(words({.closed = "on hold: moving here, from group g"}), "moving");
 }
 
-TEST(JobReasons, OnlyAFreezeAndAReservationAreDeliberate) {
-  const auto is_deliberate = [](const LockStatus& lock) {
-    return job_reasons(lock, {}).at(0).is_deliberate;
-  };
-  EXPECT_TRUE(is_deliberate({.closed = "on hold: moved the disks"}));
-  EXPECT_TRUE(is_deliberate({.reservations = {{.key = "a"}}}));
-  EXPECT_FALSE(is_deliberate({.closed = "on hold: moving away, to group g"}));
-  EXPECT_FALSE(is_deliberate({.closed = "moved: to group g"}));
-  EXPECT_FALSE(is_deliberate({.holders = {{.token = 2}}}));
+TEST(JobReasons, TheSummaryNamesAFreezeAReservationAndAHolder) {
+  const auto brief = [](const LockStatus& lock) { return job_reasons(lock, {}).at(0).brief; };
+  EXPECT_EQ(brief({.closed = "on hold: moved the disks"}), "frozen");
+  EXPECT_EQ(brief({.reservations = {{.key = "a"}}}), "reserved");
+  EXPECT_EQ(brief({.closed = "on hold: moving away, to group g"}), "");
+  EXPECT_EQ(brief({.closed = "moved: to group g"}), "");
+  EXPECT_EQ(brief({.holders = {{.token = 2, .who = "ann"}}}), "held by ann");
 }
 
 TEST(JobReasons, ACrashedFirstRunIsAJobButAServiceIsNot) {
   const LastHolderStatus evicted{.token = 1, .how = "expired"};
-  EXPECT_TRUE(is_job_lock({.name = "backup", .last = evicted}));
-  EXPECT_FALSE(is_job_lock({.name = "failover/web", .last = evicted}));
-  EXPECT_FALSE(is_job_lock({.name = "leader", .holders = {{.token = 2}}, .last = evicted}));
+  EXPECT_TRUE(JobStates().is_job({.name = "backup", .last = evicted}));
+  EXPECT_FALSE(JobStates().is_job({.name = "failover/web", .last = evicted}));
+  EXPECT_FALSE(JobStates().is_job({.name = "leader", .holders = {{.token = 2}}, .last = evicted}));
 }
 
 }  // namespace

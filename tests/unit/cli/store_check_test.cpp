@@ -10,15 +10,15 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-StoreSurvey survey_with(const std::vector<std::chrono::milliseconds>& delays) {
+SiteReading survey_with(const std::vector<std::chrono::milliseconds>& delays) {
   ServersStatus servers{.group = "g", .majority = delays.size() / 2 + 1};
   for (const auto delay : delays) {
     servers.servers.push_back({.reachable = true, .votes = true, .answer = delay});
   }
-  return {.packages = {.servers = servers}, .probe = servers};
+  return {.locks = {.servers = servers}, .servers = servers};
 }
 
-PackageFindings findings_of(const StoreSurvey& survey) {
+PackageFindings findings_of(const SiteReading& survey) {
   return check_store({.name = "web", .timeout = 4s, .stop_timeout = 20s}, &survey);
 }
 
@@ -34,27 +34,27 @@ TEST(StoreCheck, ComparesTheTimeoutWithTheDelayOfAMajority) {
 }
 
 TEST(StoreCheck, AServerThatGoesDownDuringTheTestWriteIsNotAProblemOfThePackage) {
-  StoreSurvey survey = survey_with({1ms});
-  survey.probe->servers = {{.reachable = true, .trouble = "db: permission denied"}};
+  SiteReading survey = survey_with({1ms});
+  survey.servers.servers = {{.reachable = true, .trouble = "db: permission denied"}};
   EXPECT_THAT(findings_of(survey).problems, ElementsAre(HasSubstr("db: permission denied")));
-  survey.probe->servers = {{.trouble = "db: connection refused"}};
+  survey.servers.servers = {{.trouble = "db: connection refused"}};
   EXPECT_THAT(findings_of(survey).problems, IsEmpty());
 }
 
 TEST(StoreCheck, SaysHowLongADatabaseFailoverKeepsThePackageDown) {
-  StoreSurvey survey = survey_with({1ms});
-  survey.facts.failover_wait = 5min;
+  SiteReading survey = survey_with({1ms});
+  survey.store.failover_wait = 5min;
   EXPECT_THAT(findings_of(survey).notes, ElementsAre(HasSubstr("--failover-wait 24s")));
-  survey.facts.failover_wait = 24s;
+  survey.store.failover_wait = 24s;
   EXPECT_THAT(findings_of(survey).notes, ElementsAre(HasSubstr("24 s; a lower max_timeout")));
-  survey.facts.is_failover_lossless = true;
+  survey.store.is_failover_lossless = true;
   EXPECT_THAT(findings_of(survey).notes, ElementsAre(HasSubstr("keeps running")));
 }
 
 TEST(StoreCheck, ReportsALockThatHasMoved) {
-  StoreSurvey survey = survey_with({1ms});
-  survey.packages.locks = {{.name = "failover/web", .closed = "moved: to group 7"},
-                           {.name = "failover/web/control", .closed = "moved: to group 7"}};
+  SiteReading survey = survey_with({1ms});
+  survey.locks.locks = {{.name = "failover/web", .closed = "moved: to group 7"},
+                        {.name = "failover/web/control", .closed = "moved: to group 7"}};
   EXPECT_THAT(findings_of(survey).problems, ElementsAre(HasSubstr("has moved: to group 7")));
 }
 

@@ -36,7 +36,8 @@ LocksStatus some_locks() {
 }
 
 TEST(TopScreen, ShowsServersHoldersAndTheFirstOfThoseWhoWait) {
-  const auto lines = top_screen(three_servers(), some_locks(), "now", {.colour = false});
+  const auto lines =
+      top_screen({.locks = some_locks(), .servers = three_servers()}, "now", {.colour = false});
   EXPECT_THAT(lines, Contains("2 of 3 lock servers reachable: a majority"));
   EXPECT_THAT(lines, Contains(AllOf(HasSubstr("s3"), HasSubstr("unavailable: ?[2Jno route"))));
   EXPECT_THAT(lines, Contains("1 lock held, 1 free"));
@@ -57,8 +58,8 @@ TEST(TopScreen, ShowsReservationsAndPutsFailedRunsFirst) {
                          .waiters = {{.who = "bob"}},
                          .reservations = {{.key = "k", .who = "ann", .note = "\x1b[2J"}},
                          .last_run = LastJob{.outcome = {.exit_status = 3, .host = "\x1b"}}});
-  const auto lines =
-      top_screen(three_servers(), locks, "now", {.colour = false, .columns = 120, .rows = 50});
+  const auto lines = top_screen({.locks = locks, .servers = three_servers()}, "now",
+                                {.colour = false, .columns = 120, .rows = 50});
   EXPECT_THAT(lines, Contains("0 locks held, 1 reserved, 20 free"));
   EXPECT_THAT(lines, Contains(HasSubstr("reserved as k by ann with no end time: ?[2J")));
   EXPECT_THAT(lines, Contains(HasSubstr("waiting: bob")));
@@ -70,7 +71,7 @@ TEST(TopScreen, FitsIntoAnyTerminal) {
   for (const std::size_t rows : {0UL, 1UL, 2UL, 7UL, 100UL}) {
     for (const std::size_t columns : {1UL, 10UL, 79UL}) {
       const auto lines =
-          top_screen(three_servers(), some_locks(), "now",
+          top_screen({.locks = some_locks(), .servers = three_servers()}, "now",
                      {.colour = false, .utf8 = true, .columns = columns, .rows = rows});
       EXPECT_LE(lines.size(), rows);
       for (const std::string& line : lines) {

@@ -1,0 +1,200 @@
+#include "client/admin/holder_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/admin/package_locks.hpp"
+#include "client/ops/record_description.hpp"
+#include "protocol/lease/beat_number.hpp"
+#include "protocol/record/key_file_name.hpp"
+#include "protocol/record/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::size_t kSavedSightingsMax = 256;  // Each lock needs a small file.
+// The servers measure a holder's silence with wall clocks, which may be this far apart.
+constexpr std::chrono::minutes kSilenceMargin{5};
+// One reading asks about this many locks, in addition to scheduled jobs and failover packages.
+constexpr std::size_t kSilenceQueriesMax = 100;
+// Between readings that are this close, a new heartbeat counts as sent at the second one.
+constexpr std::chrono::seconds kCloseReadingsGap{5};
+
+// A host name proves nothing, so a majority of the stores has to be on this machine too.
+bool has_lapsed_by_age(const HolderStatus& sight, const Holder& holder,
+                       const std::vector<ShownState>& shown, std::size_t servers) {
+  const auto witnesses = std::ranges::count_if(shown, [&](const ShownState& one) {
+    return one.same_machine && record_of(one.state).find(holder.token) != nullptr;
+  });
+  return sight.heartbeat_age &&
+         *sight.heartbeat_age >= observation_time(holder.terms, true, kDriftPpm) + kBeatUnit &&
+         static_cast<std::size_t>(witnesses) >= majority(servers);
+}
+
+Observer observe_holder(const Holder& holder, const std::vector<ShownState>& shown, SeenLock& seen,
+                        const std::vector<std::string>& incarnations) {
+  const GrantId grant{holder.token, holder.op};
+  Observer observer(grant, incarnations.size());
+  // The sightings of a server that is not connected stay as they are.
+  std::erase_if(seen.sights, [&](const SeenLock::Sight& sight) {
+    const auto server = std::ranges::find(incarnations, sight.incarnation);
+    if (sight.grant != grant || server == incarnations.end()) {
+      return false;
+    }
+    observer.recall(static_cast<std::size_t>(server - incarnations.begin()), sight.sighting);
+    return true;
+  });
+  for (const auto& [state, is_local, server, at] : shown) {
+    if (const Holder* copy = record_of(state).find(holder.token); copy && copy->op == holder.op) {
+      const auto beat = state.beats.find(holder.token);
+      observer.saw(server, beat == state.beats.end() ? 0 : beat->second, state.boot, false, at);
+    }
+  }
+  for (std::size_t server = 0; server < incarnations.size(); ++server) {
+    if (const auto& sighting = observer.sightings()[server]) {
+      seen.sights.push_back({grant, incarnations[server], *sighting});
+    }
+  }
+  return observer;
+}
+
+bool has_recent_local_beat(const HolderStatus& holder) {
+  return holder.heartbeat_age && *holder.heartbeat_age < holder.timeout;
+}
+
+}  // namespace
+
+std::optional<milliseconds> reported_silence(const LockStatus& lock, const HolderStatus& holder,
+                                             std::vector<milliseconds> times, std::size_t servers) {
+  // A renewal needs to reach only a majority.
+  if (holder.is_stand_in || times.size() < majority(servers)) {
+    return std::nullopt;
+  }
+  std::ranges::sort(times, std::ranges::greater());
+  const milliseconds time = times[majority(servers) - 1];
+  // A server reports the latest heartbeat of any holder, so a short time may be another holder's.
+  return lock.holders.size() == 1 || time >= holder.timeout ? std::optional(time) : std::nullopt;
+}
+
+void compare_heartbeats(LockStatus& lock, const std::vector<ShownState>& shown, SeenLock& seen,
+                        const std::vector<std::string>& incarnations, Instant now) {
+  const Record record = newest_shown_record(shown);
+  std::erase_if(seen.sights, [&](const SeenLock::Sight& one) {
+    return record.find(one.grant.token) == nullptr;
+  });
+  for (HolderStatus& sight : lock.holders) {
+    const Holder& holder = *record.find(FencingToken{sight.token});
+    const Observer observer = observe_holder(holder, shown, seen, incarnations);
+    const Nanoseconds lease = observation_time(holder.terms, true, kDriftPpm);
+    sight.unchanged = unchanged_for(observer, now);
+    sight.lapsed = observer.ready({.claimed = lease, .unclaimed = lease}, now).has_value() ||
+                   has_lapsed_by_age(sight, holder, shown, incarnations.size());
+  }
+}
+
+void HolderWatch::update_sightings(LockStatus& lock, const std::vector<ShownState>& shown,
+                                   SeenLock& seen) {
+  std::vector<std::string> incarnations;
+  for (std::size_t server = 0; server < queries_.size(); ++server) {
+    const auto& greeting = queries_.server(server).greeting;
+    incarnations.push_back(greeting ? greeting->identity.incarnation : "");
+  }
+  const auto& group = queries_.assembly().group();
+  if (const std::string id = group ? group->id : ""; seen.group != id) {
+    const auto saved = memory_.seen(key_file_name(lock.name));
+    seen = saved && saved->group == id ? *saved : SeenLock{.group = id};
+  }
+  const std::string before = seen_text(seen);
+  compare_heartbeats(lock, shown, seen, incarnations, queries_.runtime().now());
+  if (saves_ && seen_text(seen) != before && saved_files_++ < kSavedSightingsMax) {
+    memory_.remember_seen(key_file_name(lock.name), seen);
+  }
+}
+
+void HolderWatch::observe(LockStatus& lock, const std::vector<ShownState>& shown) {
+  if (!lock.is_held()) {
+    held_.erase(lock.name);
+    return;
+  }
+  const auto [entry, is_new] = held_.try_emplace(lock.name);
+  Watched& watched = entry->second;
+  update_sightings(lock, shown, watched.seen);
+  const Instant now = queries_.runtime().now();
+  auto earlier = std::exchange(watched.pulses, {});
+  for (const HolderStatus& sight : lock.holders) {
+    const bool is_known = earlier.contains(sight.token);
+    Pulse& pulse = watched.pulses[sight.token] = earlier[sight.token];
+    if (!is_new && !sight.is_stand_in && (!is_known || sight.heartbeat > pulse.beat)) {
+      const bool is_recent = now.boot - watched.read_at <= kCloseReadingsGap;
+      pulse.renewed_after = watched.read_at;
+      pulse.silent_since = is_recent ? std::optional(now.boot) : std::nullopt;
+    } else if (shown.size() < majority(queries_.size()) || sight.heartbeat < pulse.beat) {
+      pulse.silent_since.reset();  // These servers may have missed or forgotten a heartbeat.
+    }
+    pulse.beat = std::max(pulse.beat, sight.heartbeat);
+  }
+  watched.read_at = now.boot;
+}
+
+void HolderWatch::ask_servers(std::span<LockStatus> locks, const LockFactsByName& facts,
+                              bool asks_about_all) {
+  std::map<const LockStatus*, std::vector<milliseconds>> reports;
+  std::size_t others = 0;
+  for (const LockStatus& lock : locks) {
+    if (std::ranges::all_of(lock.holders, [&](const HolderStatus& holder) {
+          return holder.is_stand_in || has_recent_local_beat(holder) ||
+                 held_[lock.name].pulses[holder.token].silent_since;
+        })) {
+      continue;
+    }
+    const auto job = facts.find(lock.name);
+    if ((job != facts.end() && job->second.schedule) ||
+        (asks_about_all &&
+         (package_role(lock.name) != PackageRole::none || others++ < kSilenceQueriesMax))) {
+      for (const std::size_t server : queries_.voters()) {
+        queries_.ask(server, AskQuiet{queries_.place(server), lock.name},
+                     [&times = reports[&lock]](const Told& told) {
+                       if (const auto* quiet = std::get_if<Quiet>(&told)) {
+                         times.push_back(quiet->time);
+                       }
+                     });
+      }
+    }
+  }
+  queries_.settle();
+  for (const auto& [lock, times] : reports) {
+    for (const HolderStatus& holder : lock->holders) {
+      if (const auto time = reported_silence(*lock, holder, times, queries_.size())) {
+        // A wrong clock cannot date a heartbeat before the reading that it followed.
+        Pulse& pulse = held_[lock->name].pulses[holder.token];
+        const Nanoseconds since = queries_.runtime().now().boot - countable(*time);
+        pulse.silent_since = std::max(since, pulse.renewed_after.value_or(since));
+      }
+    }
+  }
+}
+
+void HolderWatch::judge(std::span<LockStatus> locks, LockFactsByName& facts, bool asks_about_all) {
+  ask_servers(locks, facts, asks_about_all);
+  const Nanoseconds now = queries_.runtime().now().boot;
+  for (LockStatus& lock : locks) {
+    for (HolderStatus& holder : lock.holders) {
+      const Pulse& pulse = held_[lock.name].pulses[holder.token];
+      HolderLife& life = facts[lock.name].lives[holder.token] = {
+          .silence = holder.heartbeat_age, .has_renewed = pulse.renewed_after.has_value()};
+      if (pulse.silent_since && !has_recent_local_beat(holder)) {
+        life.silence = std::chrono::floor<milliseconds>(now - *pulse.silent_since);
+        life.is_presumed_dead =
+            !holder.lapsed && life.silence >= holder.timeout + holder.stop_timeout + kSilenceMargin;
+        holder.lapsed = holder.lapsed || life.is_presumed_dead;
+      }
+      if (holder.lapsed) {
+        holder.unchanged = life.silence = std::max(life.silence, holder.unchanged);
+      }
+    }
+  }
+}
+
+}  // namespace dexlock

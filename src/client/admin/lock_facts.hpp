@@ -1,0 +1,58 @@
+// What reports need to know about a lock in addition to LockStatus. That type cannot grow, because
+// programs that were linked with an earlier version depend on its size.
+//
+// Threads: plain values and pure functions.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "dexlock/inspection.hpp"
+#include "protocol/record/job_schedule.hpp"
+
+namespace dexlock {
+
+struct HolderLife {
+  std::optional<std::chrono::milliseconds> silence{};  // This is the age of its last heartbeat.
+  bool has_renewed = false;       // It has sent a heartbeat since this process first saw it.
+  bool is_presumed_dead = false;  // Only wall clocks say that it has lapsed.
+};
+
+struct LockFacts : JobFacts {
+  std::map<std::uint64_t, HolderLife> lives{};  // The key is the holder's token.
+
+  [[nodiscard]] HolderLife life_of(const HolderStatus& holder) const;
+};
+
+// A lock that is neither held nor a job has no entry.
+using LockFactsByName = std::map<std::string, LockFacts>;
+
+// The result is `none` while a run continues, and after a release that stored no outcome. A holder
+// has crashed if it stopped renewing its lease, even if it was only cut off from the servers.
+enum class RunResult { none, succeeded, failed, crashed, broken };
+
+struct EndedRun {
+  RunResult result = RunResult::none;
+  std::uint64_t token = 0;
+  std::string who{};  // This is set for a run that was lost. It may contain any bytes.
+
+  [[nodiscard]] bool is_lost() const {
+    return result == RunResult::crashed || result == RunResult::broken;
+  }
+};
+
+// Returns the latest run that has ended. A newer run may already hold the lock. If the job's
+// command is known, other commands under its lock do not count.
+[[nodiscard]] EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts);
+
+// Converts LastHolderStatus::how and HoldStatus::how.
+[[nodiscard]] RunResult result_of_departure(const std::string& how);
+
+// Returns true if a majority has returned the lock. A server can vote and still fail to return it,
+// if the lock is damaged or access is denied.
+[[nodiscard]] bool is_confirmed(const OneLockStatus& reading);
+
+}  // namespace dexlock
