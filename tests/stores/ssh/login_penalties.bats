@@ -170,12 +170,28 @@ late_call_reports_short_pause() {
 @test "a login that is refused while the keeper has it counts too" {
   needs_linux "process descriptors"
   revoke_key
-  DEXLOCK_KEEPER_IDLE=5 wait_for 60 slow_call_reports_pause
+  DEXLOCK_KEEPER_IDLE=5 wait_for 60 slow_calls_were_refused 2
+  # A command that knew only of its own refusal would pause for 10 s.
+  status_reports_pause
 }
 
-slow_call_reports_pause() {
-  with_slow_login get-lock --verbose x 60 2>"$BATS_TEST_TMPDIR/errors"
-  grep -q 's3: it refused the login.*between attempts' "$BATS_TEST_TMPDIR/errors"
+slow_calls_were_refused() {
+  with_slow_login get-lock x 60
+  logged_at_least "$1" 'Failed publickey'
+}
+
+@test "renewals that are quicker than ssh -G reconnect to a server that has returned" {
+  needs_linux "process descriptors"
+  export DEXLOCK_KEEPER_IDLE=60
+  echo 'Match originalhost s3 exec "sleep 3"' >>"$SSHD_DIR/ssh_config"
+  sshd_stop 3
+  get-lock x 600 0 20
+  sshd_start 3
+  wait_for 60 renewal_uses_s3
+}
+
+renewal_uses_s3() {
+  get-lock --verbose x 600 0 20 2>&1 | grep 's3: files store'
 }
 
 # bats test_tags=long

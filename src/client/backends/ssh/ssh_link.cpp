@@ -200,6 +200,11 @@ class SshLink final : public ConversationLink {
     if (auto old = may_fall_back_ ? reusable_.take_for_group(purpose_.group) : std::nullopt) {
       reusable_.keep(std::move(*old), purpose_.group);
     }
+    // Renewals that are quicker than `ssh -G` would otherwise never reconnect to this server.
+    if (purpose_.kind == Purpose::hold && query_ && !race_ && options_.pool != nullptr) {
+      query_.reset();
+      connect_to({});
+    }
     leave_to_keeper();
   }
 
