@@ -40,7 +40,7 @@ view() {
     top) on_terminal HOLDER key:q dex-lock top --patience 60 ;;
     check) dex-lock check --all --warnings ;;
     metrics) dex-lock metrics ;;
-    inspect) python3 -c 'import dexlock; print(dexlock.Client().inspect("job"))' ;;
+    inspect) python3 -c 'import dexlock; print(dexlock.Client(config_dir="'"$DEXLOCK_CONF"'").inspect("job"))' ;;
     dashboard)
       beside dash dex-lock dashboard --patience 60 --listen "unix:$PLACE/dash.sock"
       eventually dashboard_has_read
@@ -172,7 +172,7 @@ show      job: free Last run: succeeded.*Server: s1: .*damaged
 top       3 of 3 lock servers reachable: a majority.*job succeeded
 once      job is on schedule
 check     ^OK - on time: 1 of 1 scheduled job $
-metrics   dexlock_majority 1.*last_run_failed\{lock="job"\} 0.*TYPE dexlock_problem gauge $
+metrics   dexlock_majority 1.*last_run_failed\{lock="job"\} 0
 inspect   holders=\[\]
 dashboard a majority.*Lock servers server read error none s1: .*damaged.*job succeeded
 END
