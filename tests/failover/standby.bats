@@ -80,6 +80,23 @@ END
   eventually status_has 'b .*cannot take over.*Database is not executable'
 }
 
+@test "a failed validation is only a warning if another resource starts before the agent" {
+  agent validate-all
+  sed 's/validate-all/reload/; s/up-/first-/' ocf/resource.d/test/Database >ocf/resource.d/test/First
+  chmod +x ocf/resource.d/test/First
+  sed -i '/^agent/i agent = ocf:test:First' conf/failover/web.conf
+  touch broken
+  run -0 dex-lock failover check-conf web
+  [[ $output == *'test/Database: its validate-all action'*'something that starts earlier'* ]]
+  supervise a web
+  eventually is running a web
+  supervise b web
+  eventually status_has 'b +standby +[0-9].*mysqld is missing'
+  run -0 dex-lock failover move web --to b
+  [[ $output == *'warning: b reports: test/Database: its validate-all action'* ]]
+  eventually is running b web
+}
+
 @test "check-conf, status and the log say that an agent is never promoted" {
   agent promote
   run -0 dex-lock failover check-conf web

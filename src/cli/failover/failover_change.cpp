@@ -10,6 +10,7 @@
 
 #include "base/try.hpp"
 #include "cli/inspect/site_reading.hpp"
+#include "cli/text/complain.hpp"
 #include "cli/text/failover_text.hpp"
 #include "client/api/server_condition.hpp"
 #include "failover/control_change.hpp"
@@ -193,6 +194,9 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
   });
   if (!changed) {
     return std::unexpected(changed.error());
+  }
+  if (target != nullptr && !target->report.error.empty()) {
+    complain("warning: " + to + " reports: " + target->report.error);
   }
   return Move{.from = from, .to = to};
 }
