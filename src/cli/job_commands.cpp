@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <optional>
 
@@ -130,7 +131,8 @@ int snooze_and_report(const std::string& name, const std::string& duration) {
 }
 
 int store_and_report_schedule(const std::string& name, const std::string& text,
-                              const std::optional<std::string>& grace_text) {
+                              const std::optional<std::string>& grace_text,
+                              std::span<const std::string> command) {
   const auto grace = parse_idle_time(grace_text.value_or("0"), std::chrono::seconds(0), "--grace");
   if (!grace) {
     return usage_error("once: " + grace.error().text);
@@ -156,11 +158,13 @@ int store_and_report_schedule(const std::string& name, const std::string& text,
   const auto is_equivalent = [&](const StoredSchedule& stored) {
     return schedule->is_equivalent_to(stored, now);
   };
-  const auto outcome = store_job_schedule(name, {.schedule = wanted,
-                                                 .since_if_replaced = wanted.since,
-                                                 .is_equivalent = is_equivalent,
-                                                 .keeps_grace = !grace_text,
-                                                 .first_open = first_open});
+  const auto outcome =
+      store_job_schedule(name, {.schedule = wanted,
+                                .since_if_replaced = wanted.since,
+                                .is_equivalent = is_equivalent,
+                                .keeps_grace = !grace_text,
+                                .first_open = first_open,
+                                .command = command.empty() ? "" : command_fingerprint(command)});
   if (!outcome) {
     return failed_or_unavailable(outcome.error());
   }
@@ -179,8 +183,8 @@ constexpr const char* kOnceExamples = R"(examples:
   dex-lock once nightly
   # allow a job to run again; the key of a scheduled job is its due time
   dex-lock once nightly 2026-12-29T03:07:00Z --reset
-  # store or change a schedule without running the job
-  dex-lock once backup --schedule '7 3 * * *'
+  # store or change a job's schedule and command without running it
+  dex-lock once backup --schedule '7 3 * * *' -- make-backup
   # silence the alerts of a scheduled job for two days
   dex-lock once backup --snooze 2d
   # retire a scheduled job, so that it is no longer reported as late
@@ -216,9 +220,13 @@ int once_command(std::span<const std::string> words) {
              "store this cron expression without running the job; `dex-lock check` expects a "
              "run from its next due time on")
           ->type_name("EXPRESSION")
-          ->excludes(key_option)
-          ->excludes(reset_flag)
-          ->excludes(json_flag);
+          ->excludes(reset_flag, json_flag);
+  std::vector<std::string> pieces;  // CLI11 splits a word such as [a,b], so these are not used.
+  const auto* command_option =
+      app.add_option("COMMAND", pieces,
+                     "the job's command and arguments, exactly as in its cron line; other commands "
+                     "under the lock then do not count as the job")
+          ->needs(schedule_option);
   std::string grace;
   app.add_option("--grace", grace,
                  "with --schedule, store this grace period; give `dex-lock run` the same one")
@@ -236,9 +244,17 @@ int once_command(std::span<const std::string> words) {
     return *status;
   }
   if (app.count("--schedule") > 0) {
-    return store_and_report_schedule(
-        name, schedule.value_or(""),
-        app.count("--grace") > 0 ? std::optional(grace) : std::nullopt);
+    // The first word of the command was parsed as KEY.
+    const auto command =
+        words.last(key_option->count() +
+                   static_cast<std::size_t>(std::ranges::count(app.parse_order(), command_option)));
+    if (!command.empty() &&
+        std::ranges::count(words.first(words.size() - command.size()), "--") == 0) {
+      return usage_error("once: --schedule takes no KEY; put the job's command after --");
+    }
+    return store_and_report_schedule(name, schedule.value_or(""),
+                                     app.count("--grace") > 0 ? std::optional(grace) : std::nullopt,
+                                     command);
   }
   if (app.count("--snooze") > 0) {
     return snooze_and_report(name, snooze);

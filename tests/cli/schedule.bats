@@ -302,6 +302,22 @@ hourly_at() { # TIME COMMAND [OPTION]...
 }
 
 # bats test_tags=plain
+@test "once stores the job's command, so a cleanup cannot stand in for a job that never starts" {
+  run -64 dex-lock once backup true --schedule @daily
+  run -64 dex-lock once backup -- key true
+  at_time '01-04 12:00:00' dex-lock once backup --schedule '7 3 * * *' -- true '[a,b]' '' --x= --
+  at_time '01-04 12:01:00' dex-lock once --schedule '7 3 * * *' -- backup
+  run -0 at_time '01-05 03:30:00' dex-lock run backup -- true
+  [ -z "$output" ]
+  run -0 at_time '01-05 03:31:00' script -qec 'dex-lock run backup -- true' /dev/null
+  [[ $output == *'does not count as the scheduled job backup'* ]]
+  run -2 at_time '01-05 04:53:00' dex-lock check backup
+  run -0 at_time '01-05 05:00:00' script -qec "dex-lock run backup -- true '[a,b]' '' --x= --" /dev/null
+  [[ $output != *'does not count'* ]]
+  at_time '01-05 05:53:00' dex-lock check backup
+}
+
+# bats test_tags=plain
 @test "other commands under a job's lock leave its alert on, and its own command ends it" {
   local options
   run -1 backup_at '01-05 03:07:00' test -e secret-word
@@ -358,7 +374,7 @@ hourly_at() { # TIME COMMAND [OPTION]...
 # bats test_tags=plain
 @test "a snooze outlasts runs and changes of the schedule, and ends by itself" {
   run -78 dex-lock once backup --snooze 1h
-  [[ $output == *'has no schedule'* ]]
+  [[ $output == *'has no schedule'*'failover maintenance'* ]]
   run -64 dex-lock once backup --snooze ''
   run -64 dex-lock once backup --snooze 1h --reset
   run -1 backup_at '01-05 03:07:00' false

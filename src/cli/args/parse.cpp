@@ -26,7 +26,7 @@ std::optional<std::string> wrong_word(const CLI::App& app, std::span<const std::
         plain != word && app.get_option_no_throw(plain.substr(0, plain.find('='))) != nullptr) {
       return plain + std::string(kLongDash);
     }
-    if (!word.starts_with('-') && app.get_positionals_at_end()) {
+    if (word == "--" || (!word.starts_with('-') && app.get_positionals_at_end())) {
       break;
     }
     if (word.starts_with("--") && word.find('=') == word.size() - 1) {

@@ -269,9 +269,11 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
         return store_snooze(base, snooze ? snooze : ended, as.op);
       });
   if (!stored && stored.error().code == Errc::lease_lost) {
-    return fail(Errc::bad_config, "cannot snooze " + name +
-                                      ", because the lock has no schedule; check its name with "
-                                      "dex-lock list");
+    return fail(Errc::bad_config,
+                "cannot snooze " + name +
+                    ", because the lock has no schedule | dex-lock check --all lists "
+                    "the jobs that you can snooze | a failover package cannot be snoozed, so use "
+                    "dex-lock failover maintenance PACKAGE on");
   }
   return stored;
 }
