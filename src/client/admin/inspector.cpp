@@ -347,6 +347,9 @@ std::string ServersStatus::verdict() const {
   if (reachable() >= majority && !has_majority()) {
     return text + ": too few servers can vote, so no lock can be acquired";
   }
+  if (servers.size() == 1 && !has_majority()) {
+    return text + ": no majority, so no lock can be acquired until it responds";
+  }
   return text + (has_majority() ? ": a majority"
                                 : ": no majority, so no lock can be acquired; at least " +
                                       std::to_string(majority) + of_all + " must be reachable");

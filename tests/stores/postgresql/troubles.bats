@@ -379,3 +379,11 @@ has_ended_commit() { # PID
   eventually page_has '>unavailable<|up, not voting'
   run -1 grep 'up, not voting' page
 }
+
+@test "status describes a new database, and one that is down, without counting votes" {
+  run -0 dex-lock status
+  [[ $output == *': up, not used yet'* ]]
+  postgresql halt "$PRIMARY"
+  run -1 dex-lock status
+  [[ ${lines[-1]} == *'no lock can be acquired until it responds' ]]
+}
