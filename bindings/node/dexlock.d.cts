@@ -192,7 +192,7 @@ export interface HolderInfo extends WaiterInfo {
   readonly timeout: number;
   /** The time of the grant. Plain SSH servers do not keep it. */
   readonly since: Date | null;
-  /** The store has received no renewal for this long. It knows that only of a sole holder. */
+  /** The store has received no renewal for this long. It may not know that of each holder. */
   readonly silentFor: number | null;
   /** No client has this lease. It covers one that the store may have forgotten, as after a failover. */
   readonly standIn: boolean;

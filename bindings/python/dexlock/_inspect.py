@@ -19,7 +19,7 @@ class HolderInfo(NamedTuple):
     of: Optional[int]
     timeout: float
     since: Optional[float]  # The time of the grant is comparable with time.time(). Plain SSH servers do not keep it.
-    silent_for: Optional[float]  # The store has received no renewal for this long. It knows that only of a sole holder.
+    silent_for: Optional[float]  # The store has received no renewal for this long. It may not know that of each holder.
     stand_in: bool  # No client has this lease. It covers one that the store may have forgotten, as after a failover.
 
 

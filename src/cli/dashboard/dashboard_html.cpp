@@ -64,7 +64,7 @@ std::string dashboard_html(const DashboardPage& page) {
 <style nonce="{0}">
 {1}</style></head>
 <body><header><h1>dex-lock</h1><div id="state"><p id="verdict" class="{2}">{3}</p>
-<p><small id="site">{11}</small></p><p id="age" role="status" class="{4}">{5}</p></div>
+<small id="site">{11}</small><p id="age" role="status" class="{4}">{5}</p></div>
 <form role="search"><input id="filter" type="search" name="q" value="{9}" maxlength="{10}"
  placeholder="Filter by lock, host or holder" aria-label="Filter" autocapitalize="none">
 </form></header>

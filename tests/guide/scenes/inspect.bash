@@ -43,8 +43,9 @@ holding deploy.sh --timeout 5m deploy
 beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run --timeout 5m deploy -- deploy.sh
 eventually has_waiter
 
-# A holder has no heartbeat until its first renewal.
-varies '(?:-|\d+(?:\.\d+)? m?s)(?= +\d  \S)'
+# The unit of a heartbeat's age depends on its length.
+varies '(?:-|<?\d+(?:\.\d+)? (?:m?s|min))(?= +\d  \S)'
+varies 'Heartbeat: .* ago'
 # A slow server can miss a change, and show then lists it.
 varies 'ago\)(?:\n +Server: .* disagrees: .*)*'
 # The sync method and the capacity depend on the file system.
