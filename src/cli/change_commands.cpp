@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/message_lines.hpp"
-#include "base/plural.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
@@ -20,7 +19,6 @@
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "client/api/admin_support.hpp"
-#include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/maintenance.hpp"
@@ -246,11 +244,11 @@ int unfreeze(const std::string& name, bool by_force, const char* not_done, const
 // Returns the lock if no server has it frozen, as happens with a mistyped name. All servers must
 // answer, because an unreachable one may hold what an unconfirmed `freeze` has left.
 std::optional<LockStatus> lock_if_open_everywhere(const std::string& name) {
-  const auto inspector = open_patient_inspector({.majority_is_enough = true});
-  const auto seen = inspector ? (*inspector)->lock(name) : std::unexpected(inspector.error());
+  const SiteReading site = read_lock_quickly(name);
   const auto is_open = [](const LockOnServer& one) { return one.lock && one.lock->closed.empty(); };
-  return seen && std::ranges::all_of(seen->on_server, is_open) ? std::optional(seen->lock)
-                                                               : std::nullopt;
+  return !site.copies.empty() && std::ranges::all_of(site.copies, is_open)
+             ? std::optional(site.lock(name))
+             : std::nullopt;
 }
 
 constexpr const char* kForce =

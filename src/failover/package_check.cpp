@@ -204,9 +204,7 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
     switch (resource.kind) {
       case ResourceKind::agent:
         if (const auto valid = validate(resource, settings.name, settings.ocf_root); !valid) {
-          const std::string excuse = validation_excuse(settings, index);
-          (excuse.empty() ? findings.problems : findings.warnings)
-              .push_back(valid.error().text + excuse);
+          findings.problems.push_back(valid.error().text + validation_excuse(settings, index));
         }
         break;
       case ResourceKind::script:

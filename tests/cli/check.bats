@@ -164,6 +164,15 @@ last_success() {
   [ "$(json 'd["state"]' <<<"$output")" = unknown ]
 }
 
+@test "an overdue job stays overdue if the servers hang while check waits for its heartbeat" {
+  three_sockets
+  get-lock --owner me backup 600 0 60
+  on_host monitor beside check dex-lock check backup --succeeded-within 1h --patience 8
+  eventually test -s host-monitor/state/seen/backup
+  kill -STOP "${PID[a]}" "${PID[b]}"
+  [ "$(status_of check)" -eq 2 ]
+}
+
 @test "invalid arguments, an invalid configuration and a failed write are unknown" {
   reports 3 backup soon
   [[ $output == 'UNKNOWN - backup: --succeeded-within "soon": not a duration'* ]]

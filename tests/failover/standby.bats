@@ -86,7 +86,7 @@ END
   chmod +x ocf/resource.d/test/First
   sed -i '/^agent/i agent = ocf:test:First' conf/failover/web.conf
   touch broken
-  run -0 dex-lock failover check-conf web
+  run -78 dex-lock failover check-conf web
   [[ $output == *'test/Database: its validate-all action'*'something that starts earlier'* ]]
   supervise a web
   eventually is running a web

@@ -48,13 +48,10 @@ Result<void> change(const std::string& package,
   return {};
 }
 
-auto open_package_inspector() {
-  return JobInspector::open({.majority_is_enough = true}, std::nullopt, /*limits_grow=*/true);
-}
-
 // `package`: empty for all.
 Result<SiteReading> look(const std::string& package, SiteQuery query) {
-  TRY_ASSIGN(const auto inspector, open_package_inspector());
+  TRY_ASSIGN(const auto inspector,
+             JobInspector::open({.majority_is_enough = true}, std::nullopt, true));
   query.pattern = lock_of(package) + '*';
   TRY_ASSIGN(auto site, read_site(*inspector, query));
   site.doubt += site.doubt.empty() ? "" : site.errors();
@@ -97,12 +94,6 @@ bool would_stay(const PackageView& view, const std::string& to) {
 
 }  // namespace
 
-Result<PackageViews> look_at_packages(const std::string& package) {
-  TRY_ASSIGN(auto sight, look(package, {.is_report = false}));
-  return sight.doubt.empty() ? Result<PackageViews>(std::move(sight.packages))
-                             : fail(Errc::no_quorum, sight.doubt);
-}
-
 Result<SiteReading> watch_packages(const std::string& package, bool is_report) {
   // A host that only wall clocks declare dead can still prove them wrong.
   const auto awaits_heartbeat = [&](const SiteReading& site) {
@@ -121,20 +112,23 @@ Result<SiteReading> watch_packages(const std::string& package, bool is_report) {
 }
 
 Result<PackageView> look_at_package(const std::string& package) {
-  auto views = look_at_packages(package);
-  if (!views) {
-    return std::unexpected(views.error());
+  TRY_ASSIGN(auto site, look(package, {.is_report = false}));
+  if (!site.doubt.empty()) {
+    return fail(Errc::no_quorum, site.doubt);
   }
-  PackageView view = (*views)[package];
+  PackageView view = site.packages[package];
   view.name = package;
   return view;
 }
 
-Result<SiteReading> survey_store() {
-  TRY_ASSIGN(const auto inspector, open_package_inspector());
-  TRY_ASSIGN(auto site, read_site(*inspector, {.pattern = lock_of("*"), .is_report = false}));
-  if (site.doubt.empty()) {
-    site.servers = inspector->servers();
+SiteReading survey_store(bool tests_servers) {
+  const auto inspector = JobInspector::open({.majority_is_enough = true}, std::nullopt, true);
+  if (!inspector) {
+    return {.doubt = inspector.error().text};
+  }
+  SiteReading site = *read_site(**inspector, {.pattern = lock_of("*"), .is_report = false});
+  if (tests_servers && site.doubt.empty()) {
+    site.servers = (*inspector)->servers();
   }
   return site;
 }

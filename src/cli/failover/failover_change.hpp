@@ -4,29 +4,23 @@
 // has passed.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "cli/failover/store_check.hpp"
 #include "dexlock/error.hpp"
-#include "failover/cluster_view.hpp"
 
 namespace dexlock {
 
 enum class Running { no, yes };
 enum class Maintenance { off, on };
 
-// Of one package, or of all. no_quorum: what can be seen may be old.
-[[nodiscard]] Result<PackageViews> look_at_packages(const std::string& package = "");
-
 // Looks again for a moment, until all hosts that seem to be there have given a sign of life. Where
 // a lock server is slow, only once. SiteQuery explains `is_report`.
 [[nodiscard]] Result<SiteReading> watch_packages(const std::string& package, bool is_report);
 [[nodiscard]] Result<PackageView> look_at_package(const std::string& package);
-// Reads the locks of all packages. With a majority, it also makes the write test.
-[[nodiscard]] Result<SiteReading> survey_store();
+// Reads the locks of all packages. The write test needs a majority. Any error is in `doubt`.
+[[nodiscard]] SiteReading survey_store(bool tests_servers = true);
 
 // Stored for all hosts; what comes of it is seen by looking. Errors: those of change_control().
 [[nodiscard]] Result<void> want_running(const std::string& package, Running running);

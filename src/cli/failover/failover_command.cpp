@@ -11,7 +11,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
-#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -199,8 +198,8 @@ bool is_known(const std::string& name) {
   if (std::ranges::find(here, name) != here.end()) {
     return true;
   }
-  const auto views = look_at_packages();
-  if (!views || views->contains(name)) {
+  const SiteReading site = survey_store(/*tests_servers=*/false);
+  if (!site.doubt.empty() || site.packages.contains(name)) {
     return true;
   }
   complain("unknown package " + name +
@@ -299,8 +298,8 @@ int forget(const FailoverOptions& options) {
 // --- what there is
 
 // Returns null without a majority, because the servers' replies may then be out of date.
-const PackageViews* surveyed_views(const Result<SiteReading>& survey) {
-  return survey && survey->doubt.empty() ? &survey->packages : nullptr;
+const PackageViews* surveyed_views(const SiteReading& survey) {
+  return survey.doubt.empty() ? &survey.packages : nullptr;
 }
 
 // Returns the packages that are configured on this host and should be running, but are not.
@@ -328,7 +327,7 @@ void explain_idle_packages(const std::vector<std::string>& names) {
       complain(settings.error().text);
       continue;
     }
-    for (const auto& problems : {check_store(*settings, survey ? &*survey : nullptr).problems,
+    for (const auto& problems : {check_store(*settings, survey).problems,
                                  unmet_dependencies(*settings, surveyed_views(survey))}) {
       for (const std::string& problem : problems) {
         complain("package " + name + ": " + problem);
@@ -390,9 +389,9 @@ int list_packages() {
   return print(text);
 }
 
-PackageFindings all_findings(const PackageSettings& settings, const Result<SiteReading>& survey) {
+PackageFindings all_findings(const PackageSettings& settings, const SiteReading& survey) {
   PackageFindings all = check_package(settings, surveyed_views(survey), short_host_name());
-  const PackageFindings store = check_store(settings, survey ? &*survey : nullptr);
+  const PackageFindings store = check_store(settings, survey);
   all.problems.insert(all.problems.end(), store.problems.begin(), store.problems.end());
   all.notes.insert(all.notes.end(), store.notes.begin(), store.notes.end());
   if (std::string why = why_host_name_is_unusable(); !why.empty()) {
@@ -439,15 +438,12 @@ int check_packages(const FailoverOptions& options) {
       status = std::max(status, print(text));
     }
   }
-  if (surveyed_views(survey) == nullptr) {
-    std::string why = survey ? survey->doubt : survey.error().text;
-    if (survey && !survey->store.rejects_client && !survey->store.denies_listing) {
-      why += survey->errors();
-    }
+  if (!survey.doubt.empty()) {
+    const bool is_explained = survey.store.rejects_client || survey.store.denies_listing;
     complain(
         "cannot compare the settings with those of the other hosts, or check the packages' locks "
         "and the servers' permissions and delay: " +
-        why);
+        survey.doubt + (is_explained ? "" : survey.errors()));
     status = status == 0 ? kNotDone : status;
   }
   return status;

@@ -100,26 +100,23 @@ void check_package_locks(const std::string& package, const std::vector<LockStatu
 
 }  // namespace
 
-PackageFindings check_store(const PackageSettings& settings, const SiteReading* survey) {
+PackageFindings check_store(const PackageSettings& settings, const SiteReading& survey) {
   PackageFindings findings;
   if (const std::string why = why_lease_is_too_long(settings.timeout + settings.stop_timeout);
       !why.empty()) {
     findings.problems.push_back("the package can never start, because its lease is too long | " +
                                 why);
   }
-  if (survey == nullptr) {
+  check_store_access(survey, findings);
+  if (!survey.doubt.empty()) {
     return findings;
   }
-  check_store_access(*survey, findings);
-  if (!survey->doubt.empty()) {
-    return findings;
-  }
-  check_store_delay(settings, survey->servers, findings);
-  check_package_locks(settings.name, survey->locks.locks, findings);
-  const std::vector<std::string>& warnings = survey->locks.servers.problems;
+  check_store_delay(settings, survey.servers, findings);
+  check_package_locks(settings.name, survey.locks.locks, findings);
+  const std::vector<std::string>& warnings = survey.locks.servers.problems;
   findings.notes.insert(findings.notes.end(), warnings.begin(), warnings.end());
-  if (const auto wait = survey->store.failover_wait) {
-    findings.notes.push_back(database_failover_note(settings, survey->store, *wait));
+  if (const auto wait = survey.store.failover_wait) {
+    findings.notes.push_back(database_failover_note(settings, survey.store, *wait));
   }
   return findings;
 }

@@ -9,8 +9,8 @@
 
 namespace dexlock {
 
-// `survey` comes from survey_store(), and is null if the servers could not be contacted at all.
+// `survey` comes from survey_store().
 [[nodiscard]] PackageFindings check_store(const PackageSettings& settings,
-                                          const SiteReading* survey);
+                                          const SiteReading& survey);
 
 }  // namespace dexlock

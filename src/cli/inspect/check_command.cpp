@@ -2,10 +2,12 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <exception>
 #include <future>
+#include <memory>
 #include <utility>
 
 #include "base/try.hpp"
@@ -136,28 +138,23 @@ JobCheck check_age(const SiteReading& site, const LockStatus& lock,
   return check;
 }
 
-SiteQuery check_query(const CheckArguments& given, const CheckLimits& limits) {
-  const bool is_package = !limits.within && package_of_lock(given.name);
-  SiteQuery query{
-      .pattern = given.all || is_package ? given.name + '*' : given.name,
-      .is_name = !given.all && !is_package,
-      .verdicts = limits.verdicts,
-      // With the defaults, this covers one heartbeat and leaves time for the last reply.
-      .watch_time = limits.patience * 3 / 4};
-  if (!given.warnings) {  // Otherwise, a server that hangs could use up all of that time.
-    query.watch_until = std::chrono::steady_clock::now() + query.watch_time;
-  }
-  query.awaits_heartbeat = [&](const SiteReading& site) {
-    return std::ranges::any_of(site.locks.locks, [&](const LockStatus& lock) {
-      if (!site.undecided.contains(lock.name) || (!given.all && lock.name != given.name)) {
-        return false;
-      }
-      return limits.within ? check_age(site, lock, *limits.within).status == ExitStatus::overdue
-                           : depends_on_holder(site, lock) ||
-                                 (package_of_lock(lock.name) && (given.warnings || !given.all));
-    });
-  };
-  return query;
+JobCheck check_site(const SiteReading& site, const CheckArguments& given,
+                    const CheckLimits& limits) {
+  return limits.within ? check_age(site, site.lock(given.name), *limits.within)
+         : given.all   ? check_scheduled_jobs(site, given.warnings)
+                       : check_scheduled_job(site, given.name);
+}
+
+// Returns true if `check` could still change when a holder sends a heartbeat or lapses.
+bool is_check_open(const JobCheck& check, const SiteReading& site, const CheckArguments& given) {
+  return std::ranges::any_of(site.locks.locks, [&](const LockStatus& lock) {
+    if (!site.undecided.contains(lock.name) || (!given.all && lock.name != given.name)) {
+      return false;
+    }
+    return given.within ? check.status == ExitStatus::overdue
+                        : depends_on_holder(site, lock) ||
+                              (package_of_lock(lock.name) && (given.warnings || !given.all));
+  });
 }
 
 void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector& inspector) {
@@ -174,14 +171,36 @@ void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector&
   }
 }
 
-Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& limits) {
+// An alert that a majority has confirmed is printed even if the servers fail or hang afterward.
+using KnownAlert = std::atomic<std::shared_ptr<const JobCheck>>;
+
+Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& limits,
+                                KnownAlert& alert) {
+  const auto started = std::chrono::steady_clock::now();
   if (!given.all) {
     TRY(LockName::parse(given.name));
   }
   // With --warnings, the reading waits for every server, so that a slow one is not reported.
   TRY_ASSIGN(const auto inspector, JobInspector::open({.patience = limits.patience,
                                                        .majority_is_enough = !given.warnings}));
-  TRY_ASSIGN(const SiteReading site, read_site(*inspector, check_query(given, limits)));
+  const auto judge = [&](const SiteReading& site) {
+    const auto check = std::make_shared<const JobCheck>(check_site(site, given, limits));
+    alert = check->status == ExitStatus::overdue ? check : nullptr;
+    return *check;
+  };
+  const bool is_name = !given.all && (limits.within || !package_of_lock(given.name));
+  SiteQuery query{
+      .pattern = is_name ? given.name : given.name + '*',
+      .is_name = is_name,
+      .verdicts = limits.verdicts,
+      .awaits_heartbeat =
+          [&](const SiteReading& site) { return is_check_open(judge(site), site, given); },
+      // With the defaults, this covers one heartbeat and leaves time for the last reply.
+      .watch_time = limits.patience * 3 / 4};
+  if (!given.warnings) {  // Otherwise, a server that hangs could use up all of that time.
+    query.watch_until = started + query.watch_time;
+  }
+  TRY_ASSIGN(const SiteReading site, read_site(*inspector, query));
   if (!site.doubt.empty()) {
     return JobCheck{
         .name = given.name,
@@ -189,9 +208,7 @@ Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& 
         .within = limits.within,
         .problems = {problems_of_servers(site).front()}};
   }
-  JobCheck check = limits.within ? check_age(site, site.lock(given.name), *limits.within)
-                   : given.all   ? check_scheduled_jobs(site, given.warnings)
-                                 : check_scheduled_job(site, given.name);
+  JobCheck check = judge(site);
   if (given.warnings && check.status != ExitStatus::unknown) {
     add_server_warnings(check, site, *inspector);
   }
@@ -210,15 +227,21 @@ JobCheck run_check(const CheckArguments& given) {
   // up the time once to connect, and once more to answer.
   const auto limit = (limits->patience + kHungReadGrace) * (given.all ? kRepliesPerScan : 1) +
                      (given.warnings ? 2 : 0) * limits->patience;
-  auto reading = std::async(std::launch::async, [&] { return read_and_check(given, *limits); });
+  KnownAlert alert;
+  const auto or_alert = [&](const JobCheck& check) {
+    return check.status == ExitStatus::unknown && alert.load() ? *alert.load() : check;
+  };
+  auto reading =
+      std::async(std::launch::async, [&] { return read_and_check(given, *limits, alert); });
   if (reading.wait_for(limit) != std::future_status::ready) {
     // Returning would wait for the thread that hangs.
-    std::_Exit(report_check(unknown("cannot read the lock within " + duration_text(limit) +
-                                    "; check whether a disk or a network file system hangs"),
-                            given.json));
+    std::_Exit(
+        report_check(or_alert(unknown("cannot read the lock within " + duration_text(limit) +
+                                      "; check whether a disk or a network file system hangs")),
+                     given.json));
   }
   const auto check = reading.get();
-  return check ? *check : unknown(check.error().text);
+  return check ? or_alert(*check) : unknown(check.error().text);
 }
 
 }  // namespace

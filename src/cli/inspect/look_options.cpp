@@ -58,7 +58,7 @@ std::string unconfirmed_reading_text(const std::string& name) {
 }
 
 SiteReading read_lock_quickly(const std::string& name) {
-  const auto inspector = JobInspector::open({.majority_is_enough = true});
+  const auto inspector = JobInspector::open({.majority_is_enough = true}, std::nullopt, true);
   return inspector
              ? read_site(**inspector, {.pattern = name, .is_name = true}).value_or(SiteReading())
              : SiteReading();
@@ -73,12 +73,12 @@ void report_schedule(const SiteReading& site, const LockStatus& lock) {
 }
 
 int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles,
-                 const std::optional<std::string>& verdict) {
+                 const std::string& verdict) {
   complain_of({.warnings = server_troubles(servers, troubles)}, false);
   if (servers.has_majority()) {
     return static_cast<int>(ExitStatus::ok);
   }
-  complain(verdict.value_or(servers.verdict()) + "; run dex-lock doctor for details");
+  complain(verdict + "; run dex-lock doctor for details");
   return static_cast<int>(servers.usable ? ExitStatus::not_held : ExitStatus::configuration);
 }
 

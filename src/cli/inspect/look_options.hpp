@@ -39,9 +39,8 @@ struct LookOptions {
 void report_schedule(const SiteReading& site, const LockStatus& lock);
 
 // Complains of problems, and that no majority answers; the exit status.
-// A `verdict` replaces the usual message about a missing majority.
 [[nodiscard]] int status_after(const ServersStatus& servers,
                                const std::vector<std::string>& troubles,
-                               const std::optional<std::string>& verdict = {});
+                               const std::string& verdict);
 
 }  // namespace dexlock

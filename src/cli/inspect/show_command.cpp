@@ -75,7 +75,7 @@ int show_report(const OneShotOptions& options, const InspectorOptions& inspectin
     return failed_by(site.error());
   }
   if (!site->servers.usable) {
-    return status_after(site->servers, {});
+    return status_after(site->servers, {}, site->doubt);
   }
   LockReport report{std::move(*site), own.value_or(std::nullopt)};
   if (!report.doubt.empty()) {

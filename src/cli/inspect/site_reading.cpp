@@ -11,7 +11,7 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kHeartbeatPollInterval{250};
-// The servers rest this many times as long as a repeated reading took.
+// The servers rest this many times as long as a repeated reading took, and longer as time passes.
 constexpr int kRestPerReading = 3;
 // A supervisor sends a heartbeat each second. These are the ages at which one no longer confirms it,
 // by this machine's clock and by repeated readings.
@@ -112,23 +112,22 @@ Result<SiteReading> read_site(JobInspector& inspector, const SiteQuery& query) {
   const auto tested = query.tests_servers ? std::optional(inspector.servers()) : std::nullopt;
   TRY_ASSIGN(SiteReading site, read_site_once(inspector, query));
   site.servers = tested.value_or(site.locks.servers);
-  const auto deadline = std::min(Clock::now() + query.watch_time, query.watch_until);
+  const auto start = Clock::now();
+  const auto deadline = std::min(start + query.watch_time, query.watch_until);
   Clock::duration took{};
   while (site.doubt.empty() && Clock::now() + took < deadline && query.awaits_heartbeat(site)) {
     inspector.skip_slow_servers(true);
-    const auto rest = std::max<Clock::duration>(kHeartbeatPollInterval, kRestPerReading * took);
+    const auto rest = std::max<Clock::duration>(
+        {kHeartbeatPollInterval, kRestPerReading * took, (Clock::now() - start) / kRestPerReading});
     inspector.wait(std::chrono::ceil<std::chrono::milliseconds>(
         std::min(rest, deadline - took - Clock::now())));
     const auto begun = Clock::now();
     TRY_ASSIGN(SiteReading later, read_site_once(inspector, query));
     took = Clock::now() - begun;
-    if (!later.doubt.empty()) {
-      break;
-    }
     // Waiting for each new holder too could take all of the time on a busy site.
     std::erase_if(later.undecided,
                   [&](const auto& name) { return !site.undecided.contains(name); });
-    later.servers = std::move(site.servers);
+    later.servers = later.doubt.empty() ? site.servers : later.locks.servers;
     site = std::move(later);
   }
   return site;

@@ -30,13 +30,6 @@ struct RecordedRun {
 
 using RecordedRuns = std::map<std::uint64_t, RecordedRun>;
 
-RunResult result_of_logged_run(const LoggedRun& run) {
-  if (run.how != EndKind::released) {
-    return run.how == EndKind::broken ? RunResult::broken : RunResult::crashed;
-  }
-  return run.has_succeeded ? RunResult::succeeded : RunResult::failed;
-}
-
 void add_holders(RecordedRuns& runs, const LockStatus& lock, const JobFacts& facts, DueTime now) {
   if (const EndedRun ended = latest_ended_run(lock, facts);
       ended.is_lost() && !runs.contains(ended.token)) {
@@ -63,7 +56,7 @@ RecordedRuns recorded_runs(const LockStatus& lock, const JobFacts& facts, DueTim
   if (lock.last_run) {
     const JobOutcome& outcome = lock.last_run->outcome;
     runs[lock.last_run->token] = {
-        .result = outcome.succeeded ? RunResult::succeeded : RunResult::failed,
+        .result = result_of_outcome(outcome),
         .exit_status = outcome.exit_status,
         .host = outcome.host,
         .start = whole_seconds(unix_time_of(outcome.started)),

@@ -5,13 +5,6 @@
 #include "dexlock/exit_status.hpp"
 
 namespace dexlock {
-namespace {
-
-RunResult result_of_outcome(const JobOutcome& outcome) {
-  return outcome.succeeded ? RunResult::succeeded : RunResult::failed;
-}
-
-}  // namespace
 
 RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock) {
   if (hold.outcome) {

@@ -105,6 +105,7 @@ void HolderWatch::update_sightings(LockStatus& lock, const std::vector<ShownStat
   if (const std::string id = group ? group->id : ""; seen.group != id) {
     const auto saved = memory_.seen(key_file_name(lock.name));
     seen = saved && saved->group == id ? *saved : SeenLock{.group = id};
+    seen.token = {};  // A report saves no token.
   }
   const std::string before = seen_text(seen);
   compare_heartbeats(lock, shown, seen, incarnations, queries_.runtime().now());
@@ -118,24 +119,28 @@ void HolderWatch::observe(LockStatus& lock, const std::vector<ShownState>& shown
     held_.erase(lock.name);
     return;
   }
-  const auto [entry, is_new] = held_.try_emplace(lock.name);
-  Watched& watched = entry->second;
+  Watched& watched = held_[lock.name];
   update_sightings(lock, shown, watched.seen);
-  const Instant now = queries_.runtime().now();
+  const Nanoseconds now = queries_.runtime().now().boot;
   auto earlier = std::exchange(watched.pulses, {});
+  // A minority may have missed any number of heartbeats, so later readings are not compared with it.
+  if (shown.size() < majority(queries_.size())) {
+    watched.read_at.reset();
+    return;
+  }
   for (const HolderStatus& sight : lock.holders) {
     const bool is_known = earlier.contains(sight.token);
     Pulse& pulse = watched.pulses[sight.token] = earlier[sight.token];
-    if (!is_new && !sight.is_stand_in && (!is_known || sight.heartbeat > pulse.beat)) {
-      const bool is_recent = now.boot - watched.read_at <= kCloseReadingsGap;
+    if (watched.read_at && !sight.is_stand_in && (!is_known || sight.heartbeat > pulse.beat)) {
+      const bool is_recent = now - *watched.read_at <= kCloseReadingsGap;
       pulse.renewed_after = watched.read_at;
-      pulse.silent_since = is_recent ? std::optional(now.boot) : std::nullopt;
-    } else if (shown.size() < majority(queries_.size()) || sight.heartbeat < pulse.beat) {
-      pulse.silent_since.reset();  // These servers may have missed or forgotten a heartbeat.
+      pulse.silent_since = is_recent ? std::optional(now) : std::nullopt;
+    } else if (sight.heartbeat < pulse.beat) {
+      pulse.silent_since.reset();  // The servers have restarted, and forgotten the heartbeats.
     }
     pulse.beat = std::max(pulse.beat, sight.heartbeat);
   }
-  watched.read_at = now.boot;
+  watched.read_at = now;
 }
 
 void HolderWatch::ask_servers(std::span<LockStatus> locks, const LockFactsByName& facts,

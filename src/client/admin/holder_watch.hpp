@@ -44,7 +44,7 @@ class HolderWatch {
   };
   struct Watched {
     SeenLock seen{};
-    Nanoseconds read_at{};
+    std::optional<Nanoseconds> read_at{};
     std::map<std::uint64_t, Pulse> pulses{};
   };
 

@@ -191,10 +191,11 @@ class ClusterInspector final : public JobInspector {
   template <class Read, class Test>
   std::invoke_result_t<Read> read_enough(const Read& read, const Test& is_enough) {
     queries_.connect();
-    const std::size_t voters = queries_.voters().size();
+    const std::size_t asked = queries_.voters().size();
     auto reading = read();
-    if (queries_.limits().grace && voters >= majority(queries_.size()) && !is_enough(reading) &&
-        std::min(voters, queries_.voters().size()) < queries_.size()) {
+    const std::size_t voters = std::min(asked, queries_.voters().size());
+    if (queries_.limits().grace && voters >= majority(queries_.size()) &&
+        voters < queries_.size() && !is_enough(reading)) {
       skip_slow_servers(false);
       queries_.start_connecting(/*follows_group=*/false, /*is_urgent=*/true);
       queries_.connect();

@@ -12,6 +12,17 @@ HolderLife LockFacts::life_of(const HolderStatus& holder) const {
   return found == lives.end() ? HolderLife() : found->second;
 }
 
+RunResult result_of_outcome(const JobOutcome& outcome) {
+  return outcome.succeeded ? RunResult::succeeded : RunResult::failed;
+}
+
+RunResult result_of_logged_run(const LoggedRun& run) {
+  if (run.how != EndKind::released) {
+    return run.how == EndKind::broken ? RunResult::broken : RunResult::crashed;
+  }
+  return run.has_succeeded ? RunResult::succeeded : RunResult::failed;
+}
+
 RunResult result_of_departure(const std::string& how) {
   return how == "expired"  ? RunResult::crashed
          : how == "broken" ? RunResult::broken
@@ -31,7 +42,7 @@ EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts) {
     }
   };
   if (const auto& run = lock.last_run) {
-    latest = {run->outcome.succeeded ? RunResult::succeeded : RunResult::failed, run->token};
+    latest = {result_of_outcome(run->outcome), run->token};
   }
   if (const auto& last = lock.last) {
     const auto logged = std::ranges::find(facts.log, last->token, &LoggedRun::token);
@@ -41,8 +52,7 @@ EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts) {
   }
   for (const LoggedRun& run : facts.log) {
     if (run.how != EndKind::released && !is_other(run)) {
-      consider(run.how == EndKind::broken ? RunResult::broken : RunResult::crashed, run.token,
-               run.host);
+      consider(result_of_logged_run(run), run.token, run.host);
     }
   }
   for (const HolderStatus& holder : lock.holders) {

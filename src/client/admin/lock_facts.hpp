@@ -48,6 +48,8 @@ struct EndedRun {
 // command is known, other commands under its lock do not count.
 [[nodiscard]] EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts);
 
+[[nodiscard]] RunResult result_of_outcome(const JobOutcome& outcome);
+[[nodiscard]] RunResult result_of_logged_run(const LoggedRun& run);
 // Converts LastHolderStatus::how and HoldStatus::how.
 [[nodiscard]] RunResult result_of_departure(const std::string& how);
 

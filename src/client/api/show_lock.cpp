@@ -1,10 +1,8 @@
 // What is known of locks and stores, as text for people.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <utility>
 
 #include "base/quoted_text.hpp"
 #include "base/server_message.hpp"

@@ -37,7 +37,7 @@ locks() {
 import json, sys
 for lock in json.load(sys.stdin)["locks"]:
     for holder in lock["holders"]:
-        for key in "heartbeat", "heartbeat_age_ms", "unchanged_ms":
+        for key in "heartbeat", "heartbeat_age_ms", "unchanged_ms", "silent_ms":
             del holder[key]
     del lock["shown_by"]
     print(lock)'

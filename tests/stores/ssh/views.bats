@@ -32,7 +32,7 @@ get() {
 }
 
 view() {
-  rm -rf "$DEXLOCK_STATE/seen"
+  rm -rf "$DEXLOCK_STATE/state/seen"
   case $1 in
     list) dex-lock list ;;
     json) dex-lock show --json job ;;
@@ -89,13 +89,13 @@ let_a_day_pass() {
 }
 
 has_overdue_heartbeat() {
-  view show | tee /dev/stderr | grep 'Heartbeat: .* s ago, which exceeds the timeout'
+  view show | grep 'Heartbeat: .* ago, which exceeds the timeout'
 }
 
 @test "a job that crashed yesterday, and a cleanup after it" {
   crash_job
   eventually has_overdue_heartbeat
-  view list | grep -E '^job +held +[0-9]+ +[0-9.]+ s '
+  view list | grep -E '^job +held +[0-9]+ +[0-9.]+ (s|min) '
   let_a_day_pass
   run -64 dex-lock break job
   [[ $output == *'last heartbeat 24 h ago'* ]]

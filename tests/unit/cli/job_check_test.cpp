@@ -19,7 +19,9 @@ constexpr milliseconds kNow{1'800'000'000'000};
 JobCheck check_success(milliseconds ago, const JobOutcome& outcome = {.succeeded = true}) {
   const LastJob job{.outcome = outcome,
                     .last_success = std::chrono::system_clock::time_point(kNow - ago)};
-  return check_job("backup", job, 26h, kNow);
+  JobCheck check = check_job("backup", job, 26h, kNow);
+  check.reasons = job_reasons({.last_run = job}, {});
+  return check;
 }
 
 TEST(JobCheck, IsOverdueOnlyAfterTheLimit) {

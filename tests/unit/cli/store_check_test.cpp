@@ -19,7 +19,7 @@ SiteReading survey_with(const std::vector<std::chrono::milliseconds>& delays) {
 }
 
 PackageFindings findings_of(const SiteReading& survey) {
-  return check_store({.name = "web", .timeout = 4s, .stop_timeout = 20s}, &survey);
+  return check_store({.name = "web", .timeout = 4s, .stop_timeout = 20s}, survey);
 }
 
 TEST(StoreCheck, ComparesTheTimeoutWithTheDelayOfAMajority) {
