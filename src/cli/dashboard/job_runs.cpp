@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "cli/dashboard/dashboard_look.hpp"
-#include "cli/jobs/job_state.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cli/inspect/look_options.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"

@@ -8,15 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "cli/inspect/job_reasons.hpp"
 #include "cli/inspect/problems.hpp"
-#include "cli/jobs/job_state.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/outcome.hpp"
 
 namespace dexlock {
 
 inline constexpr ExitStatus kCheckWarning = ExitStatus::not_held;
+
+struct JobReason {
+  std::string word;  // Scripts read these words, which docs/reference/json.md lists.
+  std::string text;
+  std::string brief{};  // `check --all` prints this, if it explains why the job cannot run.
+};
 
 struct JobCheck {
   ExitStatus status = ExitStatus::unknown;  // This is ok, kCheckWarning, overdue or unknown.
@@ -32,6 +36,9 @@ struct JobCheck {
   SiteProblems problems{};
   std::optional<JobSnooze> snooze{};
 };
+
+// Returns how the latest run ended, and what blocks the lock. The texts may contain any bytes.
+[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockFacts& facts);
 
 // Applies --warnings, which turns an OK with warnings into a WARNING.
 [[nodiscard]] JobCheck with_warning_status(JobCheck check);

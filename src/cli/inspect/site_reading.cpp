@@ -13,8 +13,8 @@ namespace {
 constexpr std::chrono::milliseconds kHeartbeatPollInterval{250};
 // The servers rest this many times as long as a repeated reading took, and longer as time passes.
 constexpr int kRestPerReading = 3;
-// A supervisor sends a heartbeat each second. These are the ages at which one no longer confirms it,
-// by this machine's clock and by repeated readings.
+// A supervisor sends a heartbeat each second. It counts as confirmed while the latest one is
+// younger than this, by this machine's clock or by repeated readings.
 constexpr std::chrono::seconds kLocalBeatFresh{2};
 constexpr std::chrono::seconds kSeenBeatFresh{5};
 

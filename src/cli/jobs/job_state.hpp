@@ -9,8 +9,6 @@
 #include <vector>
 
 #include "cli/jobs/due_verdicts.hpp"
-#include "cli/jobs/run_result.hpp"
-#include "dexlock/inspection.hpp"
 
 namespace dexlock {
 

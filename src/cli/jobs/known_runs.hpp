@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/jobs/run_result.hpp"
 #include "cli/jobs/schedule.hpp"
+#include "client/admin/lock_facts.hpp"
 
 namespace dexlock {
 

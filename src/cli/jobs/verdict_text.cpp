@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "dexlock/exit_status.hpp"
 #include "os/duration_text.hpp"
 #include "os/wall_time.hpp"
 
@@ -47,6 +48,34 @@ std::string current_due_text(const DueState& state, DueTime now) {
 }
 
 }  // namespace
+
+std::string_view run_word(RunResult result) {
+  switch (result) {
+    case RunResult::succeeded:
+      return "succeeded";
+    case RunResult::failed:
+      return "failed";
+    case RunResult::crashed:
+      return "crashed";
+    case RunResult::broken:
+      return "broken";
+    case RunResult::none:
+      break;
+  }
+  return "";
+}
+
+std::string_view run_word(const JobOutcome& outcome) {
+  return !outcome.succeeded && outcome.exit_status == 0 ? "interrupted"
+                                                        : run_word(result_of_outcome(outcome));
+}
+
+std::string exit_status_hint(const JobOutcome& outcome) {
+  // A command can also exit with this status by itself, as xargs does.
+  return !outcome.succeeded && outcome.exit_status == static_cast<int>(ExitStatus::ran_too_long)
+             ? " (possibly stopped by --max-run)"
+             : "";
+}
 
 std::string_view verdict_word(RunVerdict verdict) {
   switch (verdict) {

@@ -1,4 +1,4 @@
-// Puts the verdicts of a scheduled job into words, for `check`, `history`, `run` and the dashboard.
+// Puts the results of runs and the verdicts of a scheduled job into words.
 //
 // Threads: pure functions. A text can contain a host name, which may have any bytes.
 #pragma once
@@ -10,6 +10,14 @@
 #include "cli/jobs/due_verdicts.hpp"
 
 namespace dexlock {
+
+// Returns succeeded, failed, crashed or broken. All text for people uses these words.
+[[nodiscard]] std::string_view run_word(RunResult result);
+// This also returns interrupted, for a run that exited with 0 and did not succeed.
+[[nodiscard]] std::string_view run_word(const JobOutcome& outcome);
+
+// Returns a remark to print after the exit status, or an empty string.
+[[nodiscard]] std::string exit_status_hint(const JobOutcome& outcome);
 
 // Returns the word for JSON and metrics, such as not_started.
 [[nodiscard]] std::string_view verdict_word(RunVerdict verdict);

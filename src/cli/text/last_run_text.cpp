@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/plural.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"

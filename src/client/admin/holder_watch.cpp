@@ -123,7 +123,7 @@ void HolderWatch::observe(LockStatus& lock, const std::vector<ShownState>& shown
   update_sightings(lock, shown, watched.seen);
   const Nanoseconds now = queries_.runtime().now().boot;
   auto earlier = std::exchange(watched.pulses, {});
-  // A minority may have missed any number of heartbeats, so later readings are not compared with it.
+  // A minority may have missed heartbeats, so later readings are not compared with it.
   if (shown.size() < majority(queries_.size())) {
     watched.read_at.reset();
     return;

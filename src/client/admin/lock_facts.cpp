@@ -65,6 +65,30 @@ EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts) {
   return latest;
 }
 
+RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock) {
+  if (hold.outcome) {
+    return result_of_outcome(*hold.outcome);
+  }
+  const auto holder = std::ranges::find(lock.holders, hold.token, &HolderStatus::token);
+  return holder != lock.holders.end() && holder->lapsed ? RunResult::crashed
+                                                        : result_of_departure(hold.how);
+}
+
+bool has_stored_outcome(const HolderStatus& holder, const LockStatus& lock) {
+  return lock.last_run && lock.last_run->token == holder.token;
+}
+
+const HolderStatus* unexpired_holder(const LockStatus& lock) {
+  const HolderStatus* newest = nullptr;
+  for (const HolderStatus& holder : lock.holders) {
+    if (!holder.lapsed && !has_stored_outcome(holder, lock) &&
+        (newest == nullptr || holder.token > newest->token)) {
+      newest = &holder;
+    }
+  }
+  return newest;
+}
+
 bool is_confirmed(const OneLockStatus& reading) {
   const auto copies = std::ranges::count_if(
       reading.on_server, [](const LockOnServer& server) { return server.lock.has_value(); });

@@ -52,6 +52,15 @@ struct EndedRun {
 [[nodiscard]] RunResult result_of_logged_run(const LoggedRun& run);
 // Converts LastHolderStatus::how and HoldStatus::how.
 [[nodiscard]] RunResult result_of_departure(const std::string& how);
+// Returns the result of one entry in the history of `lock`.
+[[nodiscard]] RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock);
+
+// Returns the newest holder that is not known to have crashed, or null if there is none.
+[[nodiscard]] const HolderStatus* unexpired_holder(const LockStatus& lock);
+
+// Returns true if the holder's command has ended, and only --min-hold keeps the lock.
+// unexpired_holder() ignores such a holder.
+[[nodiscard]] bool has_stored_outcome(const HolderStatus& holder, const LockStatus& lock);
 
 // Returns true if a majority has returned the lock. A server can vote and still fail to return it,
 // if the lock is damaged or access is denied.

@@ -261,7 +261,7 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
   });
   auto stored =
       change_record(name, [snooze, now = wall_time()](const Record& base, const ReleaseSpec& as) {
-        // A snooze that ends early stays on record, because it excuses the runs that were due before.
+        // A snooze that ends early stays on record, because it excuses the earlier runs.
         auto ended = stored_schedule(base).value_or(StoredSchedule()).snooze;
         if (ended) {
           ended->until = std::min(ended->until, now);

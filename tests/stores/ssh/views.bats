@@ -35,8 +35,9 @@ view() {
   rm -rf "$DEXLOCK_STATE/state/seen"
   case $1 in
     list) dex-lock list ;;
-    json) dex-lock show --json job ;;
-    show | once) on_terminal '' nothing dex-lock "$1" job ;;
+    # show would otherwise reuse sessions that began before the test changed the servers.
+    json) DEXLOCK_KEEPER_IDLE=0 dex-lock show --json job ;;
+    show | once) DEXLOCK_KEEPER_IDLE=0 on_terminal '' nothing dex-lock "$1" job ;;
     top) on_terminal HOLDER key:q dex-lock top --patience 60 ;;
     check) dex-lock check --all --warnings ;;
     metrics) dex-lock metrics ;;

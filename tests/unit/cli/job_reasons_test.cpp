@@ -1,8 +1,6 @@
-#include "cli/inspect/job_reasons.hpp"
-
 #include <gtest/gtest.h>
 
-#include "cli/jobs/job_state.hpp"
+#include "cli/inspect/job_check.hpp"
 
 namespace dexlock::job_reasons_test {
 namespace {
