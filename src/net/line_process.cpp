@@ -112,6 +112,7 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   bool in_on_line_ = false;
   bool grace_started_ = false;
   bool sending_now_ = false;
+  bool has_written_ = false;
   bool reads_input_ = true;
   bool has_printed_ = false;
   std::string partial_;  // the beginning of a line
@@ -329,8 +330,14 @@ void LineProcess::Impl::write(std::string_view bytes) {
                          kChildQueueMax));
     return;
   }
+  // The first text is sent directly, so that detach() works before the event loop has run again.
+  if (!std::exchange(has_written_, true)) {
+    error_code error;  // The queued write meets the same error, and handles it.
+    in_.non_blocking(true, error);
+    bytes.remove_prefix(error ? 0 : in_.write_some(asio::buffer(bytes), error));
+  }
   queued_.append(bytes);
-  if (!sending_now_) {
+  if (!sending_now_ && !queued_.empty()) {
     send_queued();
   }
 }

@@ -2,12 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <exception>
 #include <future>
-#include <memory>
 #include <utility>
 
 #include "base/try.hpp"
@@ -17,6 +15,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "os/mutex.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/migration.hpp"
 
@@ -172,7 +171,10 @@ void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector&
 }
 
 // An alert that a majority has confirmed is printed even if the servers fail or hang afterward.
-using KnownAlert = std::atomic<std::shared_ptr<const JobCheck>>;
+struct KnownAlert {
+  Mutex mutex;
+  std::optional<JobCheck> check GUARDED_BY(mutex);
+};
 
 Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& limits,
                                 KnownAlert& alert) {
@@ -184,9 +186,10 @@ Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& 
   TRY_ASSIGN(const auto inspector, JobInspector::open({.patience = limits.patience,
                                                        .majority_is_enough = !given.warnings}));
   const auto judge = [&](const SiteReading& site) {
-    const auto check = std::make_shared<const JobCheck>(check_site(site, given, limits));
-    alert = check->status == ExitStatus::overdue ? check : nullptr;
-    return *check;
+    JobCheck check = check_site(site, given, limits);
+    const MutexLock lock(alert.mutex);
+    alert.check = check.status == ExitStatus::overdue ? std::optional(check) : std::nullopt;
+    return check;
   };
   const bool is_name = !given.all && (limits.within || !package_of_lock(given.name));
   SiteQuery query{
@@ -229,7 +232,8 @@ JobCheck run_check(const CheckArguments& given) {
                      (given.warnings ? 2 : 0) * limits->patience;
   KnownAlert alert;
   const auto or_alert = [&](const JobCheck& check) {
-    return check.status == ExitStatus::unknown && alert.load() ? *alert.load() : check;
+    const MutexLock lock(alert.mutex);
+    return check.status == ExitStatus::unknown ? alert.check.value_or(check) : check;
   };
   auto reading =
       std::async(std::launch::async, [&] { return read_and_check(given, *limits, alert); });
