@@ -25,7 +25,7 @@ struct HolderInfo {
   // The servers' history has the time of the grant. Plain SSH servers keep no history.
   std::optional<std::chrono::system_clock::time_point> since{};
   // The store has received no renewal for this long. It may measure that with wall clocks. With
-  // several holders, it knows that only if all have been silent for this one's timeout.
+  // several holders, it knows that only if all have been silent for their timeouts.
   std::optional<std::chrono::milliseconds> silent_for{};
   // No client has this lease. It blocks the lock until a lease that the store may have forgotten
   // has ended, as after a database failover.

@@ -41,6 +41,33 @@ load ../lib/looking.bash
   [ "$(dex-lock list --json | json 'len(d["locks"])')" -eq 2 ]
 }
 
+# Succeeds if the Python EXPRESSION is true of the holder, on a host without saved state.
+holder_has() { # LOCK EXPRESSION
+  [ "$(on_new_host dex-lock list --patience "$PATIENCE" --json "$1" |
+    json "[$2 for holder in d['locks'][0]['holders']]")" = '[true]' ]
+}
+
+# Kills a holder that has another host name, so that only the servers know the age of its heartbeat.
+kill_remote_holder() { # LOCK [PROGRAM THAT RUNS IT]...
+  on_host "$1" beside "$1" unshare --map-root-user --uts sh -c 'hostname far && exec "$@"' - "${@:2}" \
+    dex-lock run --no-cgroup --timeout 4m "$1" -- sh -c 'echo started; exec sleep 1d'
+  eventually grep -q started "$1.out"
+  kill -KILL -- "-${PID[$1]}"
+}
+
+# bats test_tags=postgresql,etcd,plain
+@test "a new host sees how long a dead holder has been silent" {
+  kill_remote_holder job
+  eventually holder_has job 'holder["silent_ms"] >= 2000 and not holder["lapsed"]'
+  # These stores date a heartbeat by the holder's clock.
+  if [[ $KIND == postgresql || $KIND == etcd ]] && ldd "$(command -v dex-lock)" >/dev/null; then
+    kill_remote_holder past "$BATS_TEST_DIRNAME/../lib/fake-time" -f -1d
+    holder_has past 'holder["silent_ms"] >= 86400000 and holder["lapsed"]'
+    kill_remote_holder future "$BATS_TEST_DIRNAME/../lib/fake-time" -f +1d
+    holder_has future 'holder["silent_ms"] is None and not holder["lapsed"]'
+  fi
+}
+
 # bats test_tags=ssh,etcd,kubernetes
 @test "list reads locks in pages, and describes each as show does" {
   local name fields='[lock[key] for key in ("name", "held", "last_token", "closed", "waiters", "last_run")]'

@@ -233,7 +233,11 @@ JobCheck run_check(const CheckArguments& given) {
   KnownAlert alert;
   const auto or_alert = [&](const JobCheck& check) {
     const MutexLock lock(alert.mutex);
-    return check.status == ExitStatus::unknown ? alert.check.value_or(check) : check;
+    if (check.status != ExitStatus::unknown || !alert.check) {
+      return check;
+    }
+    alert.check->warnings.push_back(check.message);
+    return *alert.check;
   };
   auto reading =
       std::async(std::launch::async, [&] { return read_and_check(given, *limits, alert); });

@@ -65,6 +65,9 @@ std::string show_holder_fields(const HolderStatus& holder, const LockReport& rep
   std::string text = show_field("Holder", holder.who + sharing_remark(holder.sharing));
   if (holder.lapsed) {
     text += show_field("", holder.lapse());
+    if (report.facts().life_of(holder).is_presumed_dead) {
+      text += show_field("", "if it is still running, check the clocks of the hosts");
+    }
   } else if (has_stored_outcome(holder, report.status())) {
     text += show_field("", "its command has ended, and --min-hold keeps the lock");
   }

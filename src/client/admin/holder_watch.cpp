@@ -75,7 +75,9 @@ std::optional<milliseconds> reported_silence(const LockStatus& lock, const Holde
   std::ranges::sort(times, std::ranges::greater());
   const milliseconds time = times[majority(servers) - 1];
   // A server reports the latest heartbeat of any holder, so a short time may be another holder's.
-  return lock.holders.size() == 1 || time >= holder.timeout ? std::optional(time) : std::nullopt;
+  const bool are_all_silent =
+      time >= std::ranges::max(lock.holders, {}, &HolderStatus::timeout).timeout;
+  return lock.holders.size() == 1 || are_all_silent ? std::optional(time) : std::nullopt;
 }
 
 void compare_heartbeats(LockStatus& lock, const std::vector<ShownState>& shown, SeenLock& seen,

@@ -84,8 +84,8 @@ TEST(HolderWatch, TheSilenceIsTheLongestThatAMajorityReports) {
   EXPECT_EQ(reported_silence(lock, holder, {1s, 900s, 2s}, 3), 2s);
   EXPECT_EQ(reported_silence(lock, holder, {900s}, 3), std::nullopt);
   EXPECT_EQ(reported_silence(lock, {.is_stand_in = true}, {900s}, 1), std::nullopt);
-  lock.holders.push_back(holder);
-  EXPECT_EQ(reported_silence(lock, holder, {2s}, 1), std::nullopt);
+  lock.holders.push_back({.timeout = 300s});
+  EXPECT_EQ(reported_silence(lock, holder, {60s}, 1), std::nullopt);
   EXPECT_EQ(reported_silence(lock, holder, {900s}, 1), 900s);
 }
 

@@ -306,8 +306,11 @@ class CasLink final : public Link {
             [](const StoredLock& lock) { return PastHolds{lock.history.holds()}; });
   }
   void answer(const AskQuiet& asked, const ToldHandler& reply) {
-    inspect(asked.where, asked.key, reply,
-            [this](const StoredLock& lock) { return Quiet{place_->quiet_time(lock)}; });
+    inspect(asked.where, asked.key, reply, [this](const StoredLock& lock) {
+      const bool is_dated_ahead = lock.active_at > place_->wall_time() + std::chrono::seconds(1);
+      return is_dated_ahead ? Told(Fault{FaultKind::refused, "the holder's clock is ahead"})
+                            : Told(Quiet{place_->quiet_time(lock)});
+    });
   }
 
   Runtime& runtime_;

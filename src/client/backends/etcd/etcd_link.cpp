@@ -247,7 +247,8 @@ class EtcdLink final : public Link {
   }
   [[nodiscard]] Told quiet_of(const EtcdOutcome& outcome) const {
     const auto latest = latest_sign_of(outcome);
-    return latest
+    // A time in the future comes from a wrong clock, and says nothing.
+    return latest && *latest <= calls_->wall_time() + std::chrono::seconds(1)
                ? Told(Quiet{std::max(calls_->wall_time() - *latest, std::chrono::milliseconds(0))})
                : cannot_tell();
   }
