@@ -178,6 +178,20 @@ int store_and_report_schedule(const std::string& name, const std::string& text,
   return kOk;
 }
 
+int print_finished_jobs(const std::string& name, const std::string& key, bool json) {
+  const auto jobs = list_jobs(name, key);
+  if (!jobs) {
+    return failed_or_unavailable(jobs.error());
+  }
+  const bool found = key.empty() || !jobs->latest.empty() || jobs->older > 0;
+  const int said = json ? print(json_of(name, *jobs)) : found ? print(table(*jobs, key)) : 0;
+  if (key.empty() && !json && ::isatty(STDOUT_FILENO) != 0) {
+    const SiteReading site = read_lock_quickly(name);
+    report_schedule(site, site.lock(name));
+  }
+  return said != 0 ? said : found ? kOk : kNot;
+}
+
 constexpr const char* kOnceExamples = R"(examples:
   # list the nightly jobs that have completed
   dex-lock once nightly
@@ -262,20 +276,7 @@ int once_command(std::span<const std::string> words) {
   if (key_option->count() > 0 && key.empty()) {
     return usage_error("once: KEY must not be empty");
   }
-  if (reset) {
-    return reset_and_report(name, key);
-  }
-  const auto jobs = list_jobs(name, key);
-  if (!jobs) {
-    return failed_or_unavailable(jobs.error());
-  }
-  const bool found = key.empty() || !jobs->latest.empty() || jobs->older > 0;
-  const int said = json ? print(json_of(name, *jobs)) : found ? print(table(*jobs, key)) : 0;
-  if (key.empty() && !json && ::isatty(STDOUT_FILENO) != 0) {
-    const SiteReading site = read_lock_quickly(name);
-    report_schedule(site, site.lock(name));
-  }
-  return said != 0 ? said : found ? kOk : kNot;
+  return reset ? reset_and_report(name, key) : print_finished_jobs(name, key, json);
 }
 
 int value_command(std::span<const std::string> words) {
