@@ -105,25 +105,27 @@ LockStatus SiteReading::lock(const std::string& name) const {
 }
 
 Result<SiteReading> read_site(JobInspector& inspector, const SiteQuery& query) {
-  using Clock = std::chrono::steady_clock;
+  using std::chrono::steady_clock;
   if (query.is_report) {
     inspector.use_server_clocks();
   }
   const auto tested = query.tests_servers ? std::optional(inspector.servers()) : std::nullopt;
   TRY_ASSIGN(SiteReading site, read_site_once(inspector, query));
   site.servers = tested.value_or(site.locks.servers);
-  const auto start = Clock::now();
+  const auto start = steady_clock::now();
   const auto deadline = std::min(start + query.watch_time, query.watch_until);
-  Clock::duration took{};
-  while (site.doubt.empty() && Clock::now() + took < deadline && query.awaits_heartbeat(site)) {
+  steady_clock::duration took{};
+  while (site.doubt.empty() && steady_clock::now() + took < deadline &&
+         query.awaits_heartbeat(site)) {
     inspector.skip_slow_servers(true);
-    const auto rest = std::max<Clock::duration>(
-        {kHeartbeatPollInterval, kRestPerReading * took, (Clock::now() - start) / kRestPerReading});
+    const auto rest =
+        std::max<steady_clock::duration>({kHeartbeatPollInterval, kRestPerReading * took,
+                                          (steady_clock::now() - start) / kRestPerReading});
     inspector.wait(std::chrono::ceil<std::chrono::milliseconds>(
-        std::min(rest, deadline - took - Clock::now())));
-    const auto begun = Clock::now();
+        std::min(rest, deadline - took - steady_clock::now())));
+    const auto begun = steady_clock::now();
     TRY_ASSIGN(SiteReading later, read_site_once(inspector, query));
-    took = Clock::now() - begun;
+    took = steady_clock::now() - begun;
     // Waiting for each new holder too could take all of the time on a busy site.
     std::erase_if(later.undecided,
                   [&](const auto& name) { return !site.undecided.contains(name); });
