@@ -10,7 +10,7 @@ locks_of_third_release_are_complete() { # LAST-TOKEN
   [ "$(released_token pruned)" -gt 3 ]
   listed=$(dex-lock list)
   grep -q '^broken  *free .*failed with exit status 3 on web1' <<<"$listed"
-  grep -q '^held  *held .*root@web1' <<<"$listed"
+  grep -Eq '^held +(held|lapsed) .*root@web1' <<<"$listed"
   grep -q '^paused  *closed .*on hold: disk swap' <<<"$listed"
   grep -q '^staging  *reserved .*as release-7' <<<"$listed"
   [ "$(dex-lock value import)" = offset-1000 ]

@@ -41,15 +41,20 @@ has_page_with_data() {
   printf '%s\n' '#!/bin/sh' "cd '$PWD'" 'case $1 in start) touch up ;; stop) rm -f up ;; status) test -e up ;; esac' >conf/failover/web
   chmod +x conf/failover/web
   echo 'pace = 0.5' >conf/failover/web.conf
-  dex-lock failover run web 3>&- &
+  unshare --pid --fork --mount-proc --kill-child dex-lock failover run web 3>&- &
   background=$!
   wait_for "$SSHD_PATIENCE" on_host monitor dex-lock check failover/web
   # The servers compare their clocks with the time of the last heartbeat's file.
   printf '%s\n' '#!/bin/sh' 'exec /bin/date -d "+1 hour" "$@"' >clock/date
   chmod +x clock/date
   for server in 1 2 3; do server_profile "$server" <<<"PATH=$PWD/clock:\$PATH"; done
-  # The holder's own machine would use its monotonic clock instead.
-  run -2 on_host new unshare --uts sh -c 'hostname monitor && dex-lock check failover/web --patience 60'
+  # The holder's own machine would use its monotonic clock instead. A new heartbeat disproves the servers' clocks.
+  run -0 on_host first unshare --uts sh -c 'hostname monitor && dex-lock check failover/web --patience 60'
+  [ "$output" = "OK - failover/web: running on $(hostname -s)" ]
+  kill -KILL "$background"
+  wait "$background" || true
+  background=
+  run -2 on_host new unshare --uts sh -c 'hostname monitor && dex-lock check failover/web --patience 20'
   [[ $output == *'no host runs this package'* ]]
   run -0 on_host other unshare --uts sh -c 'hostname monitor && dex-lock metrics'
   [[ $output == *'name="web",kind="down"'* ]]
