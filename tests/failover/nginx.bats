@@ -43,7 +43,9 @@ END
   eventually is running a web
   supervise b web
   eventually is standby b web
-  on b dex-lock failover check-conf web
+  on a dex-lock failover check-conf web
+  run -78 on b dex-lock failover check-conf web
+  [[ $output == *'needs something that starts earlier'* ]]
   beside client _in_words z "$BATS_TEST_DIRNAME/page_client" "$VIRTUAL" /page "$PLACE/answers"
   eventually answers 'a first'
 }
