@@ -30,7 +30,9 @@ locks_of_fifth_release_are_complete() { # LAST-OF-BACKUP SECOND-OF-CRASHED
   grep -Eq '^manual +(held|lapsed) .*root@web1' <<<"$listed" # The samples' holders stopped renewing long ago.
   grep -Eq '^keyed +(held|lapsed) .*root@web1' <<<"$listed"
   run -2 dex-lock check --succeeded-within 1h crashed
-  [[ $output == *"the run with token $2 (root@web1 pid "*" sh) crashed"* ]]
+  # The run that took over has died since too, which every store except a fresh copy of plain files can show.
+  [[ $output == *"the run with token "*" (root@web1 pid "*" sh) crashed"* ]]
+  dex-lock show crashed | grep -E "before: token $2, root@web1 pid [0-9]+ sh, taken over"
   dex-lock failover status web | grep -q '^web *running, maintenance *web1 .* 2026-12-30'
 }
 
