@@ -239,7 +239,8 @@ class FilesSession final : public Conversation {
 
   void answer(const AskQuiet& asked, Link::ToldHandler handler) {
     teach(inspect_lesson);
-    send("Q " + where_text(asked.where) + ' ' + key_file_name(asked.key),
+    send("Q " + where_text(asked.where) + ' ' + key_file_name(asked.key) +
+             (options_.looks ? " 1" : ""),
          [this, handler = std::move(handler)](std::string_view result) {
            const auto seconds = result.starts_with("= ")
                                     ? parse_number(result.substr(2), kSmallNumberMax)

@@ -16,6 +16,7 @@ struct FilesSessionOptions {
   std::string writer;  // [a-z0-9]{1,12}, unique to this connection
   std::string server;  // for messages
   Unfinished before;   // of another process on this connection
+  bool looks = false;  // The caller only reports, so its queries leave no file behind.
 };
 
 [[nodiscard]] std::unique_ptr<Conversation> make_files_session(Conversation::Write write,

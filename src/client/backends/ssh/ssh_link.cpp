@@ -467,7 +467,8 @@ class SshLink final : public ConversationLink {
       conversation_ = make_files_session(write, {.boot = greeting.boot.value_or(BootId{"synced"}),
                                                  .writer = random_hex(kWriterBytes),
                                                  .server = options_.target.shown,
-                                                 .before = std::exchange(before_, {})});
+                                                 .before = std::exchange(before_, {}),
+                                                 .looks = options_.looks});
     } else {
       conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}),
                                           greeting.queue);

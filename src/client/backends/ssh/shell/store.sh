@@ -248,7 +248,7 @@ while read -r id verb where key field1 field2 field3 field4 field5 rest; do
   case $id in ''|*[!0-9]*|??????????*) id=0 verb=;; esac
   # shellcheck disable=SC2086  # counts the fields: no globbing (set -f), split at blanks only
   set -- $where $key $field1 $field2 $field3 $field4 $field5 ${rest:+more}
-  case $verb$# in G2|Q2|D2|C7|H4|T4|L2|[KV]1|X2|F3|A2|N0|S0|W0|[ABEFOPRU]?) ;; *) echo "$id ?"; continue;; esac
+  case $verb$# in G2|Q[23]|D2|C7|H4|T4|L2|[KV]1|X2|F3|A2|N0|S0|W0|[ABEFOPRU]?) ;; *) echo "$id ?"; continue;; esac
   lock=$dir/$where/$key after_reply=; if is_valid && may_vote; then
     case $verb in [GDCHTLQ]) look;; esac
     case $verb$answer in
