@@ -13,6 +13,7 @@ import places
 import processes
 
 SKIPPED = 77
+SKIP_MISSING = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/skip-missing")
 TOOLS = ("ip", "nsenter", "unshare", "mount", "ssh", "ssh-keygen")
 INSIDE = "DEXLOCK_CHAOS_INSIDE"
 NICE = -10          # what else the machine does should not look like a fault
@@ -23,14 +24,19 @@ def skip(why):
     sys.exit(SKIPPED)
 
 
+def skip_missing(why):
+    """Skips the run for lack of something that can be installed, or fails it with DEXLOCK_STRICT=1."""
+    sys.exit(subprocess.call([SKIP_MISSING, why]))
+
+
 def check_machine():
     if os.geteuid() != 0:
         skip("network namespaces and mounts need root")
     for tool in TOOLS:
         if shutil.which(tool) is None:
-            skip("no %s: packaging/install-packages test" % tool)
+            skip_missing("%s is not installed" % tool)
     if why := hosts.missing("ssh"):
-        skip(why + ": packaging/install-packages test")
+        skip_missing(why)
     if not os.path.exists("/dev/net/tun"):
         skip("no /dev/net/tun on this kernel")
     if subprocess.run(["unshare", "--pid", "--net", "--mount", "--uts", "--fork", "--mount-proc",

@@ -3,9 +3,10 @@
 
 load ../lib/place.bash
 load ../lib/recipes.bash
+load ../lib/missing.bash
 
 ci_setup() {
-  command -v node >/dev/null || skip "Node.js is not installed"
+  command -v node >/dev/null || skip_missing "Node.js is not installed"
   place_setup
   # These tests may themselves be running on a CI service.
   unset "${!GITHUB_@}" "${!INPUT_@}" "${!STATE_@}" "${!LOCK_@}" DEX_LOCK_ACTION_JOB_KEY
@@ -43,7 +44,7 @@ has_passed() { # MILLISECONDS_SINCE_1970
 # Creates the program `ahead SECONDS COMMAND...`, which runs COMMAND with a dex-lock whose wall clock is fast.
 # shellcheck disable=SC2016
 write_ahead() {
-  command -v faketime >/dev/null || skip "faketime is not installed"
+  command -v faketime >/dev/null || skip_missing "faketime is not installed"
   mkdir ahead
   cat >ahead/dex-lock <<END
 #!/bin/sh

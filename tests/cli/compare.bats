@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -78,7 +79,7 @@ END
 # bats test_tags=plain
 @test "a wall clock that is ten years ahead or behind changes nothing" {
   needs_linux "a clock that counts sleep"
-  command -v faketime >/dev/null || skip "faketime is not installed"
+  command -v faketime >/dev/null || skip_missing "faketime is not installed"
   needs_preloading libfaketime
   one_store
   # shellcheck disable=SC2016

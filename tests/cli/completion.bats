@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -27,7 +28,7 @@ teardown() {
 }
 
 need() {
-  command -v "$1" >/dev/null || skip "$1 is not installed"
+  command -v "$1" >/dev/null || skip_missing "$1 is not installed"
 }
 
 # in_bash KEYS EXPECTED: the line is EXPECTED after KEYS have been typed.

@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/nightly_job.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -43,7 +44,7 @@ made_here() {
 }
 
 @test "systemd finds nothing wrong with the examples and with the units that are installed" {
-  command -v systemd-analyze >/dev/null || skip "systemd-analyze is not installed"
+  command -v systemd-analyze >/dev/null || skip_missing "systemd-analyze is not installed"
   write_script make-report </dev/null
   write_script worker </dev/null
   local unit
@@ -66,8 +67,8 @@ exec_start() {
 
 # bats test_tags=plain
 @test "the timer fires exactly when its service is due, also on the nights when the clocks change" {
-  command -v systemd-analyze >/dev/null || skip "systemd-analyze is not installed"
-  command -v faketime >/dev/null || skip "faketime is not installed"
+  command -v systemd-analyze >/dev/null || skip_missing "systemd-analyze is not installed"
+  command -v faketime >/dev/null || skip_missing "faketime is not installed"
   needs_preloading libfaketime
   local calendar day due
   one_store

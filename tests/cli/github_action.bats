@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ci_services.bash
+load ../lib/missing.bash
 
 setup() {
   ci_setup
@@ -190,7 +191,7 @@ teardown() {
 }
 
 @test "a download uses the proxy, and is repeated after a server error" {
-  command -v curl >/dev/null || skip "curl is not installed"
+  command -v curl >/dev/null || skip_missing "curl is not installed"
   serve_archive
   beside proxy python3 -u -c '
 import http.server

@@ -3,10 +3,11 @@
 
 bats_require_minimum_version 1.5.0
 load ci_services.bash
+load ../lib/missing.bash
 
 setup() {
   PATH=$PATH:${DEXLOCK_TOOLS:-$TOP/build/tools}/actions/bin
-  hash act actionlint 2>/dev/null || skip "the tools are not installed: packaging/conda-tools actions actionlint act"
+  hash act actionlint 2>/dev/null || skip_missing "act or actionlint is not installed"
   ci_setup
   git init -q repository
   cd repository || return

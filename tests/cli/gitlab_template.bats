@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ci_services.bash
+load ../lib/missing.bash
 
 # Writes the two scripts of each job, as JOB.main and JOB.after. The environment overrides a job's variables.
 setup_file() {
@@ -30,7 +31,7 @@ END
 
 # Creates the program `job SCRIPT JOB_ID [STATUS]`.
 setup() {
-  [ -e "$BATS_FILE_TMPDIR/single.main" ] || skip "the YAML parser is not installed: tests/lib/node-tools/install"
+  [ -e "$BATS_FILE_TMPDIR/single.main" ] || skip_missing "the YAML parser is not installed"
   ci_setup
   write_script job <<'END'
 export CI_SERVER_HOST=gitlab.example CI_PIPELINE_ID=${PIPELINE:-1} CI_JOB_ID=$2 CI_JOB_STATUS=${3:-success}

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/consumer.bash
 load ../lib/guest.bash
+load ../lib/missing.bash
 
 setup_file() {
   export INSTALLED=$BATS_FILE_TMPDIR/installed
@@ -71,6 +72,6 @@ gets_one_error() { # COMPILER STANDARD HEADER...
     [[ $header == */exit_status.hpp ]] || gets_one_error g++ c++17 "${header##*/}"
   done
   gets_one_error g++ c++20 client.hpp
-  clang=$(command -v clang++-19 || command -v clang++) || skip "clang is not installed"
+  clang=$(command -v clang++-19 || command -v clang++) || skip_missing "clang is not installed"
   gets_one_error "$clang" c++20 client.hpp
 }

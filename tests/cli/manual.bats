@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -161,13 +162,13 @@ hooks:" ]
 }
 
 @test "mandoc finds nothing wrong with any page" {
-  command -v mandoc >/dev/null || skip "mandoc is not installed"
+  command -v mandoc >/dev/null || skip_missing "mandoc is not installed"
   run -0 mandoc -T lint "$PLACE"/man/*.1
   [ "$output" = "" ]
 }
 
 @test "man shows every page without a warning" {
-  command -v man >/dev/null || skip "man is not installed"
+  command -v man >/dev/null || skip_missing "man is not installed"
   for page in "$PLACE"/man/*.1; do
     MANWIDTH=80 LC_ALL=C.UTF-8 man --warnings -l "$page" >"$PLACE/shown" 2>"$PLACE/warnings"
     [ ! -s "$PLACE/warnings" ]

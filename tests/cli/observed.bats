@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -155,7 +156,7 @@ has_an_empty_log() {
 }
 
 @test "while a sync hangs the pages answer, and clients go on with the other servers" {
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   observed a
   serve b --listen "unix:$PLACE/b.sock"
   serve c --listen "unix:$PLACE/c.sock"

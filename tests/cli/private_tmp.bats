@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 WARNING="warning: the locks are stored in /var/tmp, of which this service has a private copy"
 
@@ -57,7 +58,7 @@ import dexlock
 with dexlock.Lock("job"):
     pass'
   [[ $output == *"$WARNING"* ]]
-  command -v node >/dev/null || skip "needs Node.js"
+  command -v node >/dev/null || skip_missing "Node.js is not installed"
   run -0 machine unit 'strict private' node -e 'require(process.argv[1]).withLock("job", async () => {})' "$bindings/node"
   [[ $output == *"$WARNING"* ]]
 }

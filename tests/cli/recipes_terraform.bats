@@ -4,10 +4,11 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/recipes.bash
+load ../lib/missing.bash
 
 setup() {
   PATH=${DEXLOCK_TOOLS:-$TOP/build/tools}/terraform/bin:$PATH
-  command -v terraform >/dev/null || skip "Terraform is not installed: packaging/conda-tools terraform terraform"
+  command -v terraform >/dev/null || skip_missing "Terraform is not installed"
   place_setup
   one_store
   unset "${!TF_@}"

@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -33,7 +34,7 @@ start() {
 }
 
 @test "flock: status, signals, kill -9, daemons, itself" {
-  command -v flock >/dev/null || skip "flock is not installed"
+  command -v flock >/dev/null || skip_missing "flock is not installed"
   run -5 flock lock sh -c 'exit 5'
   run -143 flock lock sh -c 'kill -TERM $$'
   start term flock lock
@@ -66,7 +67,7 @@ start() {
 # A server of its own on a port that is free.
 etcd_here() {
   local why tries=5
-  why=$("$FIXTURES/etcd" available) || skip "$why"
+  why=$("$FIXTURES/etcd" available) || skip_missing "$why"
   while ((tries-- > 0)); do
     PORT=$((20000 + RANDOM % 20000))
     beside etcd "$FIXTURES/etcd" run "$PLACE/etcd" "$PORT"

@@ -3,12 +3,13 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
   needs_linux "faketime"
   needs_preloading libfaketime
-  command -v faketime >/dev/null || skip "needs faketime"
+  command -v faketime >/dev/null || skip_missing "faketime is not installed"
   one_store
 }
 

@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 # bats file_tags=plain
 load ../lib/place.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 read -ra SHELLS <<<"dash bash busybox ksh93 ${DEXLOCK_LONG:+mksh yash posh zsh}"
 # The direct mode shares the code for owners, so it gets the other shells only in the long run.
@@ -38,7 +39,7 @@ everywhere() {
   shift
   [ $# -gt 0 ] || set -- "${SHELLS[@]}"
   for shell; do
-    command -v "$shell" >/dev/null || skip "$shell is missing"
+    command -v "$shell" >/dev/null || skip_missing "$shell is not installed"
     mkdir -p "$shell"/{full,shell}
     ln -sf "$(command -v "$shell")" "$shell/sh"
     for command in init-lock get-lock release-lock; do

@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 setup() {
   # shellcheck disable=SC2034  # served.bash reads it.
@@ -296,7 +297,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
 
 @test "a promise that may be unsynced causes no sync" {
   needs_linux "a way to detect lost writes"
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   beside a strace -y -f -qq -o "$PLACE/trace" -e trace=fdatasync \
     dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock" --log requests
   eventually listens_or_ended a
@@ -345,7 +346,7 @@ shows_waiter() {
 
 # What the disk has of a write that failed only a process that reads it anew can know.
 @test "a server whose disk has failed it ends with 74, and goes on when it is started again" {
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   serve a --listen "unix:$PLACE/a.sock"
   configured "unix:$PLACE/a.sock"
   get-lock --owner me --print-token job 60

@@ -4,6 +4,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -96,7 +97,7 @@ for s in all:
 }
 
 @test "what comes in together is made durable together" {
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   beside a strace -f -qq -o "$PLACE/trace" -e trace=fdatasync \
     dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock"
   eventually listens_or_ended a

@@ -4,6 +4,7 @@ bats_require_minimum_version 1.5.0
 load ../lib/cluster.bash
 load ../lib/served.bash
 load ../lib/json.bash
+load ../lib/missing.bash
 
 setup() {
   cluster_setup
@@ -323,10 +324,11 @@ print("cut off", flush=True)' "$PORT"
 
 browser_or_skip() {
   if ! command -v chromium >/dev/null || ! command -v chromedriver >/dev/null; then
-    skip "chromium is not installed: packaging/install-packages browser"
+    skip_missing "Chromium is not installed" "run tests/harness/install browser"
   fi
 }
 
+# bats test_tags=long
 @test "in a browser: a move is seen, errors are text, and the timeline has both hosts" {
   browser_or_skip
   package web
@@ -354,6 +356,7 @@ END
   grep -qx 'true 6' browser.out
 }
 
+# bats test_tags=long
 @test "in a browser: a crash appears, and the filter and open sections survive a refresh and a reload" {
   browser_or_skip
   dex-lock run backup -- true
@@ -376,6 +379,7 @@ END
   [ "$(status_of browser)" -eq 0 ]
 }
 
+# bats test_tags=long
 @test "in a browser: a button of the page stops a package" {
   browser_or_skip
   package web
@@ -390,6 +394,7 @@ END
   not alive a web
 }
 
+# bats test_tags=long
 @test "in a browser without JavaScript the tables are there" {
   browser_or_skip
   package web
@@ -404,6 +409,7 @@ END
   [ "$(status_of browser)" -eq 0 ]
 }
 
+# bats test_tags=long
 @test "in a browser: a state stays one word beside names that need all the room" {
   browser_or_skip
   local long

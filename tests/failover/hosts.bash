@@ -18,6 +18,9 @@
 #
 # To be loaded after cluster.bash, whose functions work with these hosts.
 
+# shellcheck source=../lib/missing.bash
+source "${BASH_SOURCE[0]%/*}/../lib/missing.bash"
+
 NETWORK=10.91.0
 VIRTUAL=$NETWORK.100
 declare -gA KEEPER=() NAMESPACE=()
@@ -25,7 +28,7 @@ eval "_$(declare -f beside)"
 
 hosts_setup() {
   [ "$(id -u)" -eq 0 ] || skip "hosts of their own need root"
-  [ -x /usr/lib/ocf/resource.d/heartbeat/IPaddr2 ] || skip "no resource-agents: packaging/install-packages test"
+  [ -x /usr/lib/ocf/resource.d/heartbeat/IPaddr2 ] || skip_missing "resource-agents is not installed"
   unshare --net --uts --mount true 2>/dev/null || skip "no namespaces can be made here"
   cluster_setup
   _keep hub || skip "no namespaces can be made here"

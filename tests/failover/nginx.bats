@@ -2,10 +2,11 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/cluster.bash
+load ../lib/missing.bash
 load hosts.bash
 
 setup() {
-  NGINX=$(PATH=$PATH:/usr/sbin command -v nginx) || skip "no nginx: packaging/install-packages test"
+  NGINX=$(PATH=$PATH:/usr/sbin command -v nginx) || skip_missing "nginx is not installed"
   hosts_setup
 }
 teardown() { hosts_teardown; }

@@ -2,10 +2,11 @@
 # b, s3 on c. To be loaded after hosts.bash.
 
 load ../lib/sshd.bash
+load ../lib/missing.bash
 
 lock_servers() {
   local i host why
-  why=$("$SSHD_FIXTURE" available) || skip "$why"
+  why=$("$SSHD_FIXTURE" available) || skip_missing "$why"
   SSHD_DIR=$PLACE/sshd
   mkdir -m 700 "$SSHD_DIR"
   for i in 1 2 3; do

@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   TOP=$BATS_TEST_DIRNAME/../..
@@ -64,7 +65,7 @@ guide_shows() {
 }
 
 @test "the site builds, its links lead somewhere, and it loads nothing from other hosts" {
-  python3 -c 'import mkdocs' 2>/dev/null || skip "mkdocs is not installed: packaging/install-packages test"
+  python3 -c 'import mkdocs' 2>/dev/null || skip_missing "mkdocs is not installed"
   "$TOP/packaging/site" site
   "$BATS_TEST_DIRNAME/site-links" site
   grep -q 'Rerun last night' site/search/search_index.json

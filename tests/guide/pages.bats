@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   TOP=$BATS_TEST_DIRNAME/../..
@@ -21,7 +22,7 @@ follow() { # NAME [PAGE]
 
 needs_server() {
   local reason
-  reason=$("$FIXTURES/$1" available) || skip "$reason"
+  reason=$("$FIXTURES/$1" available) || skip_missing "$reason"
 }
 
 @test "tutorial" {

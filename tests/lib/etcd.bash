@@ -8,6 +8,9 @@
 #   eventually SECONDS CMD...       repeats CMD until it succeeds
 #   on_host NAME CMD...             as a caller on another host
 
+# shellcheck source=missing.bash
+source "${BASH_SOURCE[0]%/*}/missing.bash"
+
 eventually() {
   local until=$((SECONDS + $1))
   shift
@@ -41,8 +44,8 @@ etcd_start_all_anew() {
 
 etcd_setup() {
   local why
-  why=$("${BASH_SOURCE[0]%/*}/../servers/etcd" available) || skip "$why"
-  compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
+  why=$("${BASH_SOURCE[0]%/*}/../servers/etcd" available) || skip_missing "$why"
+  needs_plugin etcd
   etcd_options=("$@")
   scheme=http
   mapfile -t ports < <("${BASH_SOURCE[0]%/*}/free-port" 6)

@@ -6,6 +6,9 @@
 #   kubernetes VERB ARG...       runs a verb of ../servers/kubernetes, such as restart
 #   kube ARG...                  runs kubectl in $namespace as the administrator
 
+# shellcheck source=missing.bash
+source "${BASH_SOURCE[0]%/*}/missing.bash"
+
 # The server must not inherit PLACE, because cluster_teardown kills the processes that have it.
 kubernetes() {
   env -u PLACE "${BASH_SOURCE[0]%/*}/../servers/kubernetes" "$1" "$BATS_FILE_TMPDIR/kubernetes" "${@:2}" 3>&-
@@ -20,7 +23,7 @@ kubernetes_setup_file() {
   if ! why=$(kubernetes available 2>&1); then
     export KUBERNETES_MISSING=$why
   elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
-    export KUBERNETES_MISSING="built without Kubernetes"
+    export KUBERNETES_MISSING="the kubernetes plugin is not built"
   else
     kubernetes start 0 >/dev/null
   fi
@@ -31,7 +34,7 @@ kubernetes_teardown_file() {
 }
 
 kubernetes_setup() {
-  [ -z "${KUBERNETES_MISSING-}" ] || skip "$KUBERNETES_MISSING"
+  [ -z "${KUBERNETES_MISSING-}" ] || skip_missing "$KUBERNETES_MISSING"
   cluster=$BATS_FILE_TMPDIR/kubernetes
   namespace=test-$BATS_TEST_NUMBER
   kubernetes namespace "$namespace"

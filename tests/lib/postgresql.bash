@@ -5,6 +5,9 @@
 #   postgresql_require            skips the test if PostgreSQL or the plugin is missing, and clears the PG* variables
 #   postgresql_setup              also empties the database, and sets SERVER to the server's directory and URL to its URL
 
+# shellcheck source=missing.bash
+source "${BASH_SOURCE[0]%/*}/missing.bash"
+
 postgresql() {
   "${BASH_SOURCE[0]%/*}/../servers/postgresql" "$@"
 }
@@ -21,10 +24,8 @@ postgresql_teardown_file() {
 
 postgresql_require() {
   local why
-  why=$(postgresql available) || skip "$why"
-  if ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_postgresql*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
-    skip "built without PostgreSQL"
-  fi
+  why=$(postgresql available) || skip_missing "$why"
+  needs_plugin postgresql
   unset "${!PG@}" DEXLOCK_SERVERS
 }
 

@@ -7,6 +7,9 @@
 # To run a file on SeaweedFS instead of MinIO, set S3_TEST_SERVER=seaweedfs.
 # shellcheck shell=bash disable=SC2034,SC2120  # The tests use the variables, and most take the default kind.
 
+# shellcheck source=missing.bash
+source "${BASH_SOURCE[0]%/*}/missing.bash"
+
 # The server must not inherit PLACE, because cluster_teardown kills the processes that have it.
 s3() {
   env -u PLACE "${BASH_SOURCE[0]%/*}/../servers/s3" "$1" "$S3_DIR" "${@:2}" 3>&-
@@ -20,7 +23,7 @@ s3_setup_file() {
     S3_MISSING=$why
     [[ $why == *"is not installed" ]]
   elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_s3*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
-    S3_MISSING="built without S3"
+    S3_MISSING="the s3 plugin is not built"
   else
     s3 start 0 "$@" >/dev/null
   fi
@@ -31,7 +34,7 @@ s3_teardown_file() {
 }
 
 s3_setup() {
-  [ -z "$S3_MISSING" ] || skip "$S3_MISSING"
+  [ -z "$S3_MISSING" ] || skip_missing "$S3_MISSING"
   bucket=test-$BATS_TEST_NUMBER
   s3_entry=$(s3 bucket "$bucket")
   s3_endpoint=$(<"$S3_DIR/endpoint")

@@ -12,13 +12,16 @@
 #
 # To be loaded after cluster.bash.
 
+# shellcheck source=missing.bash
+source "${BASH_SOURCE[0]%/*}/missing.bash"
+
 SYSTEMD=/lib/systemd/systemd
 eval "_$(declare -f beside)"
 declare -gA HEAD=()
 
 systemd_setup() {
   [ "$(id -u)" -eq 0 ] || skip "hosts of their own need root"
-  [ -x "$SYSTEMD" ] || skip "no systemd: packaging/install-packages test"
+  [ -x "$SYSTEMD" ] || skip_missing "systemd is not installed"
   GROUPS_AT=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)
   [ -n "$GROUPS_AT" ] || skip "no control groups of version 2 here"
   cluster_setup

@@ -6,21 +6,12 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 TOP=$BATS_TEST_DIRNAME/../..
 
-cannot_run() {
-  if ! command -v podman >/dev/null; then
-    echo "podman is missing; packaging/install-packages test"
-  elif [ "$(id -u)" -ne 0 ]; then
-    echo "needs root"
-  else
-    return 1
-  fi
-}
-
 setup_file() {
-  ! cannot_run || return 0
+  command -v podman >/dev/null && [ "$EUID" -eq 0 ] || return 0
   local bin=$DEXLOCK_BIN context=${DEXLOCK_ARCHIVE:-$BATS_FILE_TMPDIR/context} libraries=
   if [ -z "${DEXLOCK_ARCHIVE-}" ]; then
     install -D "$bin/dex-lock" "$context/bin/dex-lock"
@@ -47,10 +38,8 @@ END
 
 setup() {
   place_setup
-  local why
-  if why=$(cannot_run); then
-    skip "$why"
-  fi
+  command -v podman >/dev/null || skip_missing "podman is not installed"
+  [ "$EUID" -eq 0 ] || skip "needs root"
 }
 
 teardown() {

@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 load copy.bash
 
 # Each test asks: a file cannot be skipped as a whole everywhere.
@@ -9,7 +10,7 @@ cannot_build() {
   if [ -z "${DEXLOCK_LONG-}" ]; then
     echo "builds everything once more; DEXLOCK_LONG=1 runs it"
   elif ! command -v dh >/dev/null; then
-    echo "debhelper is missing; packaging/install-packages deb"
+    echo "debhelper is not installed"
   else
     return 1
   fi
@@ -32,7 +33,8 @@ setup() {
   local why
   place_setup
   if why=$(cannot_build); then
-    skip "$why"
+    [ -n "${DEXLOCK_LONG-}" ] || skip "$why"
+    skip_missing "$why" "run tests/harness/install deb"
   fi
   COPIES=$PLACE/copies
   mkdir "$COPIES"
@@ -50,7 +52,7 @@ need_copy() {
 }
 
 @test "lintian finds no error and no warning" {
-  command -v lintian >/dev/null || skip "lintian is missing; packaging/install-packages deb"
+  command -v lintian >/dev/null || skip_missing "lintian is not installed" "run tests/harness/install deb"
   run -0 lintian --allow-root --fail-on error,warning "$DEBS"/*.changes
 }
 

@@ -4,6 +4,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/guest.bash
+load ../lib/missing.bash
 
 setup() {
   TOP=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)
@@ -15,7 +16,7 @@ teardown() {
 
 # Puts the program of this conda-forge package on PATH.
 use() { # PACKAGE=VERSION
-  command -v micromamba >/dev/null || skip "micromamba is not installed"
+  command -v micromamba >/dev/null || skip_missing "micromamba is not installed" "see HACKING.md"
   local prefix=${DEXLOCK_RUNTIMES:-$TOP/build/runtimes}/${1/=/-}
   [ -d "$prefix/bin" ] || micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$1"
   PATH=$prefix/bin:$PATH

@@ -4,6 +4,7 @@ bats_require_minimum_version 1.5.0
 load ../lib/cluster.bash
 load ../lib/systemd_hosts.bash
 load ../lib/served.bash
+load ../lib/missing.bash
 
 TOP=$BATS_TEST_DIRNAME/../..
 
@@ -39,7 +40,7 @@ upgrade() {
 }
 
 @test "an upgrade restarts a running server, and leaves a stopped one stopped" {
-  command -v dh_installsystemd >/dev/null || skip "no debhelper: packaging/install-packages test"
+  command -v dh_installsystemd >/dev/null || skip_missing "debhelper is not installed"
   install_server
   # The host has a private /usr/sbin, so that it is free of a container image's policy against starting services.
   on a mount -t tmpfs -o mode=755 host /usr/sbin
@@ -60,7 +61,7 @@ upgrade() {
 }
 
 @test "no packaged unit causes an ordering cycle with ssh.socket" {
-  command -v systemd-analyze >/dev/null || skip "no systemd: packaging/install-packages test"
+  command -v systemd-analyze >/dev/null || skip_missing "systemd is not installed"
   local units=$BATS_TEST_TMPDIR/units file
   mkdir -p "$units"
   printf '[Unit]\nDefaultDependencies=no\n' | tee "$units"/{sysinit,shutdown,local-fs}.target >/dev/null

@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup_file() {
   [ -n "${DEXLOCK_LONG-}" ] || return 0
@@ -16,7 +17,7 @@ setup_file() {
 setup() {
   place_setup
   [ -n "${DEXLOCK_LONG-}" ] || skip "builds everything once more; DEXLOCK_LONG=1 runs it"
-  [ -n "$BUILT" ] || skip "packaging/cross-build needs micromamba or zig"
+  [ -n "$BUILT" ] || skip_missing "packaging/cross-build needs micromamba or zig" "put one of them on PATH"
 }
 
 teardown() {

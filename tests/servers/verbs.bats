@@ -2,6 +2,7 @@
 # bats file_tags=long
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/missing.bash
 
 setup() {
   place_setup
@@ -37,7 +38,7 @@ is_down() {
 
 check_verbs() { # KIND
   local why url
-  why=$("$FIXTURES/$1" available) || skip "$why"
+  why=$("$FIXTURES/$1" available) || skip_missing "$why"
   KIND=$1
   url=$(server start 0)
   [[ $url =~ 127.0.0.1:([0-9]+) ]]

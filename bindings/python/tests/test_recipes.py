@@ -19,6 +19,7 @@ import dexlock
 from place import DEBIAN_PYTHON, PACKAGE, PATIENCE, PlaceTest, recipe
 
 POSTGRESQL = PACKAGE.parents[1] / "tests/servers/postgresql"
+SKIP_MISSING = PACKAGE.parents[1] / "tests/lib/skip-missing"
 
 ALEMBIC_ENVIRONMENT = """
 import os, sqlalchemy
@@ -78,7 +79,8 @@ class RecipeTest(PlaceTest):
     @classmethod
     def setUpClass(cls) -> None:
         if subprocess.run([POSTGRESQL, "available"]).returncode != 0:
-            raise unittest.SkipTest("PostgreSQL is not installed")
+            done = subprocess.run([SKIP_MISSING, "PostgreSQL is not installed"], stdout=subprocess.PIPE, text=True)
+            raise (unittest.SkipTest if done.returncode == 77 else AssertionError)(done.stdout.strip())
         directory = tempfile.TemporaryDirectory(prefix="dexlock.")
         cls.addClassCleanup(directory.cleanup)
         cls.server = directory.name + "/server"

@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/sshd.bash
+load ../../lib/missing.bash
 
 setup() {
   place_setup
@@ -178,6 +179,18 @@ before_login() {
   ln -s "$CLIENT/../compat/dex-lock" dex-lock
   CLIENT=$PLACE run -74 on b dex-lock web 600 10 4 0
   [[ $output == *'s1: cannot write to its store'* ]]
+}
+
+@test "init-lock fails if only the directory of its lock cannot be written" {
+  unshare --mount true || skip "the test needs a mount namespace"
+  echo s1 >conf/lock_servers
+  on a init-lock job
+  on a get-lock job 600 0
+  directory=$(find "$PLACE/s1" -type d -name job)
+  before_login "[ -n \"\$INSIDE\" ] || INSIDE=1 exec unshare --mount \$0 \"\$@\"; mount -o bind,ro $directory $directory"
+  run -77 on b init-lock job
+  [[ $output == *'s1: cannot write to its store'* ]]
+  on b init-lock other
 }
 
 @test "init-lock succeeds on several hosts at once" {
@@ -535,7 +548,7 @@ broken() {
     [[ $output == *'the sed command'* ]]
   done
   rm tools/sed
-  command -v mksh >/dev/null || skip "the test needs mksh, which has no built-in printf"
+  command -v mksh >/dev/null || skip_missing "the test needs mksh, which has no built-in printf"
   for code in 0 1; do
     break_tool printf "$code" '*%02x\ ?.*'
     CLIENT_SHELL=mksh run -78 broken get b x.y
@@ -569,7 +582,7 @@ broken() {
   on a init-lock
   touch s3/hang
   for shell in dash bash 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
-    command -v "${shell%% *}" >/dev/null || skip "$shell is missing"
+    command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"
     export CLIENT_SHELL=$shell
     rm -f host.a/*/*/slow.*
     began=$SECONDS

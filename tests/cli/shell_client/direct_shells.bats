@@ -1,6 +1,7 @@
 # The direct mode under each shell, which runs both the client and the server's side. See local-server for the server.
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster.bash
+load ../../lib/missing.bash
 
 SHELLS=(dash bash 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh')
 EVERY_CHARACTER=$(printf %s {a..z} {A..Z} {0..9} ._:@/+-)
@@ -26,7 +27,7 @@ teardown() {
 
 needs_shells() {
   local shell
-  for shell; do command -v "${shell%% *}" >/dev/null || skip "$shell is missing"; done
+  for shell; do command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"; done
 }
 
 call() { # HOST OWNER COMMAND ARGUMENT...

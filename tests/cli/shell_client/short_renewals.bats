@@ -1,6 +1,7 @@
 # The short program that the direct mode sends for a renewal. The one server is a local process, whose input is recorded.
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
+load ../../lib/missing.bash
 
 setup() {
   place_setup
@@ -154,7 +155,7 @@ wrap() {
 @test "each shell serves a short renewal" {
   local shell
   for shell in dash 'bash --posix' 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
-    command -v "${shell%% *}" >/dev/null || skip "the test needs $shell"
+    command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"
     echo "command=\${command//\/bin\/sh/$shell}" | tee profile
     get
     renews_briefly

@@ -5,6 +5,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/served.bash
 load ../../lib/postgresql.bash
+load ../../lib/missing.bash
 
 setup_file() {
   export PLACE=$BATS_FILE_TMPDIR SERVER=$BATS_FILE_TMPDIR/server URL
@@ -30,7 +31,7 @@ teardown_file() {
 
 setup() {
   place_setup
-  [ -n "$URL" ] || skip "PostgreSQL is not installed"
+  [ -n "$URL" ] || skip_missing "PostgreSQL is not installed"
   unset "${!PG@}"
   export DEXLOCK_SERVERS="$URL?sslmode=verify-full&channel_binding=require" PGSSLROOTCERT=$BATS_FILE_TMPDIR/ca.pem
   (umask 077 && echo 'localhost:*:app:guarded:open sesame' >"$HOME/.pgpass")

@@ -5,6 +5,7 @@
 
 #include "store/embedded_store.hpp"
 #include "stores/conformance/acceptor_homes.hpp"
+#include "unit/skip_missing.hpp"
 
 namespace dexlock::testing::acceptor_test {
 namespace {
@@ -13,7 +14,7 @@ class AcceptorHome : public ::testing::TestWithParam<Home> {
  protected:
   void SetUp() override {
     if (const std::string why = why_skipped(GetParam()); !why.empty()) {
-      GTEST_SKIP() << why;
+      return skip_missing(why);
     }
     port_ = GetParam().make();
   }

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "stores/conformance/acceptor_homes.hpp"
+#include "unit/skip_missing.hpp"
 
 namespace dexlock::testing::etcd_race_test {
 namespace {
@@ -21,7 +22,7 @@ class EtcdRaces : public ::testing::Test {
     const auto home = std::ranges::find(all, "etcd", &Home::name);
     ASSERT_NE(home, all.end());
     if (const std::string why = why_skipped(*home); !why.empty()) {
-      GTEST_SKIP() << why;
+      return skip_missing(why);
     }
     member_.emplace();
   }

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "stores/conformance/acceptor_homes.hpp"
+#include "unit/skip_missing.hpp"
 
 namespace dexlock::testing::etcd_watch_test {
 namespace {
@@ -17,7 +18,7 @@ class EtcdWatches : public ::testing::Test {
     const auto home = std::ranges::find(all, "etcd", &Home::name);
     ASSERT_NE(home, all.end());
     if (const std::string why = why_skipped(*home); !why.empty()) {
-      GTEST_SKIP() << why;
+      return skip_missing(why);
     }
     std::string cluster;
     for (const char* name : {"a", "b", "c"}) {
@@ -125,7 +126,7 @@ TEST_F(EtcdWatches, LeaveAMemberThatHasNoLeader) {
 
 TEST_F(EtcdWatches, OutliveACompaction) {
   if (path_of("etcdctl").empty()) {
-    GTEST_SKIP() << "etcdctl is not installed";
+    return skip_missing("etcdctl is not installed");
   }
   EtcdClient watcher(endpoints_);
   EtcdClient other(endpoints_);

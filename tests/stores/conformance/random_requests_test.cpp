@@ -10,6 +10,7 @@
 #include "base/random.hpp"
 #include "protocol/paxos/promise_ceiling.hpp"
 #include "stores/conformance/acceptor_homes.hpp"
+#include "unit/skip_missing.hpp"
 
 namespace dexlock::testing::random_requests_test {
 namespace {
@@ -275,7 +276,7 @@ class RandomRequests : public ::testing::TestWithParam<Home> {
  protected:
   void SetUp() override {
     if (const std::string why = why_skipped(GetParam()); !why.empty()) {
-      GTEST_SKIP() << why;
+      return skip_missing(why);
     }
     if (GetParam().promises_on_sight && !GetParam().forgets_past_beats) {
       GTEST_SKIP() << "takes values only on promises of its own; see the tests of SoleAcceptor";

@@ -22,6 +22,7 @@
 
 #include "stores/conformance/shell_session.hpp"
 #include "unit/scratch_directory.hpp"
+#include "unit/skip_missing.hpp"
 
 namespace dexlock::testing {
 
@@ -138,7 +139,7 @@ class ShellStore : public ::testing::TestWithParam<ShellKind> {
     std::signal(SIGPIPE, SIG_IGN);
     shell_ = GetParam();
     shell_.command[0] = found(shell_.command[0]);
-    if (shell_.command[0].empty()) GTEST_SKIP() << "no " << shell_.name << " on this machine";
+    if (shell_.command[0].empty()) return skip_missing(shell_.name + " is not installed");
     path_ = kServerPath;
     if (shell_.busybox) {
       path_ = (scratch_.path() / "applets").native();

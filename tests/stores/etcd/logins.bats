@@ -1,11 +1,12 @@
 # Logins at a real etcd with one member.
 bats_require_minimum_version 1.5.0
+load ../../lib/missing.bash
 
 setup() {
   local why
   etcd=$BATS_TEST_DIRNAME/../../servers/etcd server=$BATS_TEST_TMPDIR/server
-  why=$("$etcd" available) || skip "$why"
-  compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
+  why=$("$etcd" available) || skip_missing "$why"
+  needs_plugin etcd
   export PATH=$DEXLOCK_BIN:$PATH DEXLOCK_CONF=$BATS_TEST_TMPDIR/conf DEXLOCK_STATE=$BATS_TEST_TMPDIR/state
   url=$("$etcd" start "$server" 0 3>&-)
   "$etcd" new-store "$server" locks "$DEXLOCK_CONF"

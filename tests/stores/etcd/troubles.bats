@@ -1,5 +1,6 @@
 # The commands on a real etcd cluster when it, or who runs it, fails them.
 bats_require_minimum_version 1.5.0
+load ../../lib/missing.bash
 
 setup() {
   load ../../lib/etcd.bash
@@ -84,7 +85,7 @@ renewed_since() {
 }
 
 @test "a holder keeps its lock when authentication is enabled, and when a user is added" {
-  command -v openssl >/dev/null || skip "openssl is not installed"
+  command -v openssl >/dev/null || skip_missing "openssl is not installed"
   cd "$BATS_TEST_TMPDIR"
   openssl genrsa -out jwt.key 2048 2>/dev/null
   openssl rsa -in jwt.key -pubout -out jwt.pub 2>/dev/null
@@ -109,7 +110,7 @@ renewed_since() {
 }
 
 @test "a sign-in that is answered just as it becomes overdue keeps its token" {
-  command -v curl >/dev/null || skip "curl is not installed"
+  command -v curl >/dev/null || skip_missing "curl is not installed"
   etcd_start_all_anew http --bcrypt-cost 4
   eventually 60 healthy
   get-lock x
@@ -320,7 +321,7 @@ make_certificates() {
 }
 
 with_tls() {
-  command -v openssl >/dev/null || skip "openssl is not installed"
+  command -v openssl >/dev/null || skip_missing "openssl is not installed"
   cd "$DEXLOCK_CONF" || return
   make_certificates
   etcd_start_all_anew https --cert-file "$PWD/member.pem" --key-file "$PWD/member.key" \

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/json.bash
 load ../../lib/sshd.bash
+load ../../lib/missing.bash
 
 setup() {
   place_setup
@@ -27,7 +28,7 @@ has_stored_the_outcome() {
 }
 
 @test "a local store syncs once" {
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   dex-lock run job -- true
   failing_run ': end-of-job' strace -f -qq -o trace -e trace=execve,fsync,fdatasync,msync,sync,syncfs
   [ "$(sed -n '/execve.*\["sh", "-c", ": end-of-job/,$p' trace | grep -cE 'sync(fs)?\(')" -eq 1 ]
@@ -36,7 +37,7 @@ has_stored_the_outcome() {
 
 # Both servers are needed for a majority, so each has answered the acquisition before the job starts.
 @test "a native server receives one request and syncs its log once" {
-  command -v strace >/dev/null || skip "strace is not installed"
+  command -v strace >/dev/null || skip_missing "strace is not installed"
   beside a strace -y -f -qq -o trace -e trace=fdatasync \
     dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock" --log requests
   eventually listens_or_ended a

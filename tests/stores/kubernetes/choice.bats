@@ -2,11 +2,10 @@
 # and each cluster is a path on it.
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster.bash
+load ../../lib/missing.bash
 
 setup() {
-  if ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
-    skip "built without Kubernetes"
-  fi
+  needs_plugin kubernetes
   cluster_setup
   configured kubernetes://
   unset KUBERNETES_SERVICE_HOST KUBERNETES_SERVICE_PORT POD_NAMESPACE

@@ -4,6 +4,7 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
+load ../../lib/missing.bash
 
 LOCKS=200
 VALUE='a "quoted", {braced} \ value'
@@ -77,7 +78,7 @@ check_many_locks() {
 
 @test "it does the same behind PgBouncer" {
   local why
-  why=$(postgresql available pooler) || skip "$why"
+  why=$(postgresql available pooler) || skip_missing "$why"
   configured "$(postgresql pooler "$PLACE/pooler" 0 "$SERVER")"
   check_many_locks
 }

@@ -5,6 +5,7 @@ load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
 load ../../lib/shell_client.bash
+load ../../lib/missing.bash
 
 PASSWORD=Hunter2Secret
 
@@ -40,7 +41,7 @@ guarded_url() { # [PASSWORD]
 
 start_pooler() {
   local why
-  why=$(postgresql available pooler) || skip "$why"
+  why=$(postgresql available pooler) || skip_missing "$why"
   configured "$(postgresql pooler "$PLACE/pooler" 0 "$SERVER")"
 }
 

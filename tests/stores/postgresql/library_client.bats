@@ -4,6 +4,7 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
+load ../../lib/missing.bash
 
 setup_file() { postgresql_setup_file; }
 teardown_file() { postgresql_teardown_file; }
@@ -48,7 +49,7 @@ with dexlock.Client(sys.argv[1], lock_schema=sys.argv[2]).lock("job", timeout=40
 }
 
 @test "Node.js passes a schema as text, whatever it contains" {
-  command -v node >/dev/null || skip "Node.js is not installed"
+  command -v node >/dev/null || skip_missing "Node.js is not installed"
   local schema="a&port=1 %41?@/#'\"é"
   run -0 within "$PATIENCE" node -e '
     const [path, servers, lockSchema] = process.argv.slice(1);

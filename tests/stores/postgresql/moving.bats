@@ -4,6 +4,7 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
+load ../../lib/missing.bash
 
 STEPS='"Move the table to another schema" in docs/postgresql.md'
 
@@ -72,6 +73,11 @@ command_token() { # URL
 
 @test "the URL parameter warns of a second table, and the guide's steps remove that" {
   [ "$(command_token "$URL")" = 1 ]
+  for words in list status 'show job'; do
+    # shellcheck disable=SC2086  # It has several words.
+    DEXLOCK_SERVERS=$MOVED run --separate-stderr dex-lock $words
+    [[ $stderr == *"the locks in public.dex_lock are not shown"*"$STEPS"* ]]
+  done
   run -0 --separate-stderr command_token "$MOVED"
   [[ $output == 1 && $stderr == *"locks.dex_lock are separate from those in public.dex_lock"*"$STEPS"* ]]
   [ "$(command_token "$MOVED" 2>&1)" = 2 ]
@@ -88,7 +94,7 @@ command_token() { # URL
 
 @test "the option also refuses a second table behind a pooler that ignores the search path" {
   local why pooled
-  why=$(postgresql available pooler) || skip "$why"
+  why=$(postgresql available pooler) || skip_missing "$why"
   pooled=$(postgresql pooler "$PLACE/pooler" 0 "$SERVER" ignore_startup_parameters=options)
   command_token "$MOVED"
   run -125 command_token "$pooled?options=-csearch_path%3Dlocks&lock_schema=public&lock_schema_check=strict"

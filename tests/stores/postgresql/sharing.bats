@@ -4,6 +4,7 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
+load ../../lib/missing.bash
 
 setup_file() { postgresql_setup_file; }
 teardown_file() { postgresql_teardown_file; }
@@ -38,7 +39,7 @@ pooled_sql() {
 # All clients share one session. Sets POOLED to the URL.
 start_pooler() { # SERVER [SETTING...]
   local why
-  why=$(postgresql available pooler) || skip "$why"
+  why=$(postgresql available pooler) || skip_missing "$why"
   POOLED=$(postgresql pooler "$PLACE/pooler" 0 "$1" default_pool_size=1 "${@:2}")
 }
 

@@ -5,6 +5,7 @@ load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
 load ../../lib/released_programs.bash
+load ../../lib/missing.bash
 
 setup_file() { postgresql_setup_file; }
 teardown_file() { postgresql_teardown_file; }
@@ -129,7 +130,7 @@ check_prune() {
 
 @test "it does the same in an upgraded table behind PgBouncer" {
   local why
-  why=$(postgresql available pooler) || skip "$why"
+  why=$(postgresql available pooler) || skip_missing "$why"
   add_users 2500
   sql "UPDATE dex_lock SET value = replace(value, 'root-1', 'root-3') || ' 1 lossy 0 0 - upgraded' WHERE key = 'root'"
   DEXLOCK_SERVERS=$(postgresql pooler "$BATS_TEST_TMPDIR/pooler" 0 "$SERVER") on_new_host dex-lock database --upgrade --yes

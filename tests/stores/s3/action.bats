@@ -2,6 +2,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/s3.bash
+load ../../lib/missing.bash
 
 setup_file() {
   s3_setup_file
@@ -16,7 +17,7 @@ step() {
 }
 
 @test "the action reserves a lock in a new bucket, and releases it after the job has changed its credentials" {
-  command -v node >/dev/null || skip "Node.js is not installed"
+  command -v node >/dev/null || skip_missing "Node.js is not installed"
   s3_setup
   step early main mode=end
   step one main

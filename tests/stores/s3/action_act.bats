@@ -4,14 +4,15 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/s3.bash
+load ../../lib/missing.bash
 
 # act looks for the host's external address even in offline mode, so it shares a network namespace only with MinIO.
 setup() {
   TOP=$BATS_TEST_DIRNAME/../../..
   PATH=$PATH:${DEXLOCK_TOOLS:-$TOP/build/tools}/actions/bin
-  hash act node ip 2>/dev/null || skip "the tools are not installed: packaging/conda-tools actions actionlint act"
+  hash act node ip 2>/dev/null || skip_missing "act, node or ip is not installed"
   unshare --net --pid --fork true 2>/dev/null || skip "namespaces need root"
-  "$BATS_TEST_DIRNAME/../../servers/s3" available >/dev/null || skip "MinIO is not installed"
+  "$BATS_TEST_DIRNAME/../../servers/s3" available >/dev/null || skip_missing "MinIO is not installed"
   place_setup
   unset "${!GITHUB_@}" "${!INPUT_@}" "${!STATE_@}" "${!AWS_@}" "${!DEX_LOCK_ACTION_@}"
   S3_DIR=$PLACE/s3

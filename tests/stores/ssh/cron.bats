@@ -6,11 +6,12 @@ bats_require_minimum_version 1.5.0
 load ../../lib/sshd.bash
 load ../../lib/postgresql.bash
 load ../../lib/nightly_job.bash
+load ../../lib/missing.bash
 
 setup() {
   [ "$EUID" -eq 0 ] || skip "cron needs root"
-  [ -x /usr/sbin/cron ] || skip "cron is not installed"
-  command -v faketime >/dev/null || skip "faketime is not installed"
+  [ -x /usr/sbin/cron ] || skip_missing "cron is not installed"
+  command -v faketime >/dev/null || skip_missing "faketime is not installed"
   cd "$BATS_TEST_TMPDIR" || return
   unshare --mount --uts --pid --fork --mount-proc sh -c \
     'mount -t tmpfs tmpfs /run && mount -t overlay -o lowerdir=/etc:/run overlay /etc' ||

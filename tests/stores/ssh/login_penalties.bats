@@ -1,6 +1,7 @@
 # OpenSSH 9.8 and later bans addresses whose logins are refused or dropped. These tests count such logins in the log of
 # sshd. Those that check for a ban need a current OpenSSH, which `packaging/conda-tools openssh openssh` installs.
 bats_require_minimum_version 1.5.0
+load ../../lib/missing.bash
 
 setup() {
   load ../../lib/ssh_locks.bash
@@ -203,7 +204,7 @@ renewal_uses_s3() {
 
 needs_penalties() {
   "$SSHD_FIXTURE" settings "$SSHD_DIR/3" | grep -qi '^persourcepenalties.*noauth' ||
-    skip "needs OpenSSH 9.8 or later: run packaging/conda-tools openssh openssh"
+    skip_missing "OpenSSH 9.8 or later is not installed"
 }
 
 is_not_banned() {

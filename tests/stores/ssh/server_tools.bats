@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SSH servers whose tools are missing, unsafe, or not those of GNU.
 bats_require_minimum_version 1.5.0
+load ../../lib/missing.bash
 
 setup() {
   load ../../lib/ssh_locks.bash
@@ -23,6 +24,7 @@ teardown() {
 
 # copying_mv SERVER...: installs the mv of uutils 0.0.17, which copies after a failed rename.
 copying_mv() {
+  command -v coreutils >/dev/null || skip_missing "rust-coreutils is not installed"
   [[ $(coreutils mv --version) == *' 0.0.17' ]] || skip "needs the rust-coreutils of Debian 12"
   local server
   for server; do ln -sf "$(type -P coreutils)" "bin$server/mv"; done

@@ -22,6 +22,7 @@
 #include "client/backends/ssh/greeting.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "net/line_process.hpp"
+#include "unit/skip_missing.hpp"
 #include "unit/source_tree.hpp"
 
 namespace dexlock::ssh_errors_test {
@@ -203,7 +204,7 @@ class SshErrors : public ::testing::Test {
 
   void SetUp() override {
     if (::access(kSshd, X_OK) != 0) {
-      GTEST_SKIP() << kSshd << " is not installed (package openssh-server)";
+      return dexlock::testing::skip_missing("sshd is not installed");
     }
     ::unsetenv("DEXLOCK_SSH");
   }
