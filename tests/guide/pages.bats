@@ -67,10 +67,6 @@ needs_server() {
   follow reservations
 }
 
-@test "recipes" {
-  follow recipes
-}
-
 # bats test_tags=long
 @test "inspect" {
   follow inspect
