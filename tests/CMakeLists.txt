@@ -22,12 +22,12 @@ function(gtest_program name label directory seconds)
     target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
   endif()
   if(DEXLOCK_SANITIZE)
-    set(limit 900)
+    set(long)
     if(name STREQUAL "client")
-      set(limit 5400)  # With DEXLOCK_LONG, the login model runs 1,500 simulations.
+      set(long LONG 5400)  # With DEXLOCK_LONG, the login model runs 1,500 simulations.
     endif()
     # A program with sanitizers takes longer to start than most tests take to run, so the tests share one process.
-    planned_test(${label}.${name} ${label} ${limit} COMMAND $<TARGET_FILE:${program}> FILES ${sources})
+    planned_test(${label}.${name} ${label} 900 ${long} COMMAND $<TARGET_FILE:${program}> FILES ${sources})
   else()
     planned_gtests(${label}.${name} ${label} ${seconds} ${program}
                    */kubernetes:*/s3:ScheduledYear.*:${whole_years}:${injected_bugs}:${tools_in_other_shells} ${sources})
@@ -111,7 +111,7 @@ target_compile_definitions(conformance_tests PRIVATE DEXLOCK_VERSION="${PROJECT_
 # These servers are slow to start, so the tests of each share one process.
 foreach(store kubernetes s3)
   planned_test(conformance.${store} conformance 600 COMMAND $<TARGET_FILE:conformance_tests> --gtest_filter=*/${store}
-               PROPERTIES SKIP_REGULAR_EXPRESSION "is not (installed|built)")
+               PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")
 endforeach()
 
 # Only these files get the path, so that ccache can reuse all others in another checkout.
@@ -137,6 +137,9 @@ endforeach()
 planned_test(conformance.tools_in_other_shells conformance 1200
              COMMAND $<TARGET_FILE:conformance_tests> --gtest_filter=${tools_in_other_shells})
 
+# With DEXLOCK_LONG, these tests include large cases, and those in `package` build the project again.
+set(much_longer groups.reconfigure_large groups.prune released.jobs cli.schedule cli.script_owners shell_client.direct_mode)
+
 # bats_tests(FOLDER SECONDS) adds a test for each tests/FOLDER/*.bats. Its label is the last part of FOLDER.
 function(bats_tests folder seconds)
   get_filename_component(label ${folder} NAME)
@@ -144,9 +147,9 @@ function(bats_tests folder seconds)
   foreach(file ${files})
     get_filename_component(name ${file} NAME_WE)
     set(name ${label}.${name})
-    set(limit ${seconds})
-    if(name MATCHES "^(groups.reconfigure_large|groups.prune|released.jobs|cli.schedule|cli.script_owners|shell_client.direct_mode)$")
-      set(limit 5400)  # With DEXLOCK_LONG, these include their large cases.
+    set(long)
+    if(name IN_LIST much_longer OR label STREQUAL "package")
+      set(long LONG 5400)
     endif()
     # In the other sanitized parts, only the findings of the sanitizers count.
     set(strict)
@@ -154,7 +157,7 @@ function(bats_tests folder seconds)
     if(DEXLOCK_SANITIZE AND "ci:sanitizers" IN_LIST parts)
       set(strict DEXLOCK_SANITIZED=strict)
     endif()
-    planned_test(${name} ${label} ${limit} COMMAND ${file} FILES ${file} ENVIRONMENT ${strict})
+    planned_test(${name} ${label} ${seconds} ${long} COMMAND ${file} FILES ${file} ENVIRONMENT ${strict})
   endforeach()
 endfunction()
 
@@ -162,10 +165,9 @@ bats_tests(cli 600)
 planned_test(cli.serve_by_epoll cli 600 COMMAND ${tests}/cli/serve_connections.bats
              FILES ${tests}/cli/serve_connections.bats ENVIRONMENT SERVE_IO=epoll)
 foreach(folder cli/shell_client stores/groups stores/ssh stores/etcd stores/postgresql stores/kubernetes stores/s3
-        failover failover/back_to_work released servers platforms guide harness)
+        failover failover/back_to_work released servers platforms guide harness package)
   bats_tests(${folder} 1200)
 endforeach()
-bats_tests(package 5400)
 
 set(python ${PROJECT_SOURCE_DIR}/bindings/python)
 file(GLOB python_tests CONFIGURE_DEPENDS ${python}/tests/test_*.py)
@@ -187,7 +189,7 @@ file(GLOB scenario_files CONFIGURE_DEPENDS ${tests}/stores/*.bats)
 set(longest_queue "a queue that is longer than the store can keep")
 foreach(kind ${store_kinds})
   set(run COMMAND ${tests}/stores/run ${kind})
-  planned_test(scenarios.${kind} scenarios 3600 ${run} --except ${longest_queue} FILES ${scenario_files})
+  planned_test(scenarios.${kind} scenarios 1200 LONG 3600 ${run} --except ${longest_queue} FILES ${scenario_files})
   if(NOT DEXLOCK_SANITIZE AND NOT kind STREQUAL ssh)
     planned_test(long-queue.${kind} long-queues 3600 ${run} ${longest_queue})
   endif()
@@ -197,7 +199,7 @@ foreach(kind ${store_kinds})
     planned_test(options.${kind}.others options-${kind} 5400 ${run} "^(?!.*holder)" --option-pairs)
   endif()
 endforeach()
-planned_test(scenarios.direct scenarios 3600 COMMAND ${tests}/stores/run direct)
+planned_test(scenarios.direct scenarios 1200 LONG 3600 COMMAND ${tests}/stores/run direct)
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(platforms/posix)
 endif()
@@ -216,7 +218,7 @@ planned_test(chaos.soak_small chaos 900 COMMAND ${tests}/chaos/soak --small ${bi
 planned_test(chaos.soak chaos 3600 COMMAND ${tests}/chaos/soak ${bin})
 
 # Mishaps on every kind of server and through every entry point. These tests need root.
-planned_test(mishaps.table mishaps 5400 COMMAND env DEXLOCK_LONG= ${tests}/stores/mishaps/table --third)
+planned_test(mishaps.table mishaps 1200 COMMAND env DEXLOCK_LONG= ${tests}/stores/mishaps/table --third)
 planned_test(mishaps.whole_table mishaps 5400 COMMAND ${tests}/stores/mishaps/table)
 
 planned_test(minimal-debian.12 minimal-debian 7200 COMMAND ${tests}/platforms/minimal-debian bookworm)

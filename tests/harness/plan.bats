@@ -28,6 +28,11 @@ selected() { # OPTION...
   [ "$(selected -L tier:timed)" = cli.example.timed ]
 }
 
+@test "a test can have another time limit for its long form" {
+  configure 'cli.example cli 60 LONG 600 COMMAND true'
+  ctest --test-dir build --show-only --verbose | grep -F '"--limit" "60" "--long-limit" "600" "true"'
+}
+
 @test "a new scenario moves no other scenario to another store" {
   mkdir stores
   cp "$BATS_TEST_DIRNAME"/../stores/{run,*.bats} stores

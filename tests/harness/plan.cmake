@@ -56,13 +56,18 @@ function(tiers_in)
   return(PROPAGATE tiers)
 endfunction()
 
-# planned_test(NAME LABEL SECONDS COMMAND word... [FILES file...] [ENVIRONMENT name=value...] [PROPERTIES name value...])
+# planned_test(NAME LABEL SECONDS [LONG seconds] COMMAND word... [FILES file...] [ENVIRONMENT name=value...]
+#              [PROPERTIES name value...])
 # adds a test, whose cases are in FILES. SECONDS is a time limit that even a machine five times slower than ours never reaches.
+# LONG replaces that limit if DEXLOCK_LONG is set. It has no effect in the tier `computed`.
 function(planned_test name label limit)
-  cmake_parse_arguments(PARSE_ARGV 3 ARG "" "" "COMMAND;FILES;ENVIRONMENT;PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 3 ARG "" LONG "COMMAND;FILES;ENVIRONMENT;PROPERTIES")
   read_plan(${name} ${ARG_FILES})
   set(tiers ${tier})
   set(runner ${DEXLOCK_RUN_TEST} --limit ${limit})
+  if(ARG_LONG)
+    list(APPEND runner --long-limit ${ARG_LONG})
+  endif()
   if(tier STREQUAL "computed")
     set(runner nice)
     list(APPEND scheduling TIMEOUT ${limit})

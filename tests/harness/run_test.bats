@@ -55,6 +55,13 @@ run_file() { # [NAME=VALUE...]
   [[ $output == *"did not finish within 0.1 s"* ]]
 }
 
+@test "only the long form of a test gets the long limit" {
+  DEXLOCK_LONG='' run -1 run-test --limit 0.1 --long-limit 0.2 sleep 600
+  [[ $output == *"did not finish within 0.1 s"* ]]
+  DEXLOCK_LONG=1 run -1 run-test --limit 0.1 --long-limit 0.2 sleep 600
+  [[ $output == *"did not finish within 0.2 s"* ]]
+}
+
 @test "a daemon ends with its test" {
   needs_control_group
   run-test sh -c 'exec 9>held; flock 9; setsid -f sleep 600' 3>&-
