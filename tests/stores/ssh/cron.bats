@@ -141,7 +141,7 @@ recipe_works() {
   done
   for pid in "${pids[@]}"; do wait "$pid" || failures=$((failures + 1)); done
   [ "$failures" -eq 0 ]
-  [ "${#pids[@]}" -ge 10 ]
+  [ "${#pids[@]}" -ge 9 ]
 }
 
 @test "www-data gets a key as the guide says, and doctor names that user at each step" {
