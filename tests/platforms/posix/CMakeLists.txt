@@ -31,7 +31,12 @@ target_precompile_headers(posix_tests REUSE_FROM dexlock_test_headers)
 
 # posix_test(NAME COMMAND... [FILES file...]) adds the test posix.NAME. Most of them run only with `ctest -C Long`.
 function(posix_test name)
-  planned_test(posix.${name} posix 3600 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-linux ${ARGN}
+  set(limit 3600)
+  read_plan(posix.${name})
+  if(parts)  # These are the short tests that CI runs.
+    set(limit 600)
+  endif()
+  planned_test(posix.${name} posix ${limit} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-linux ${ARGN}
     ENVIRONMENT DEXLOCK_BIN=${top}/bin DEXLOCK_PLATFORM=posix PYTHONDONTWRITEBYTECODE=1
                 PYTHONPATH=${python}:${python}/tests)
 endfunction()
