@@ -36,6 +36,17 @@ END
   [ "$(dex-lock list --json | json '[lock["name"] for lock in d["locks"]]')" = '["job"]' ]
 }
 
+# bats test_tags=postgresql,ssh,native
+@test "reading a value, a job or the reservations leaves an unused store alone too" {
+  with_client <<'END'
+for _ in range(2):
+    assert (client.read_value("job"), client.last_job("job"), client.list_reservations("job")) == (None, None, [])
+assert "no group yet" in subprocess.check_output(["dex-lock", "status", "--patience", "120"], text=True)
+subprocess.check_call(["dex-lock", "value", "--set", "first", "job"])
+assert client.read_value("job").text == "first"
+END
+}
+
 # bats test_tags=native,postgresql
 @test "inspect shows the holder, its times and the waiters" {
   local began=$EPOCHSECONDS

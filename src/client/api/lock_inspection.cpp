@@ -86,31 +86,9 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
  private:
-  // Another client may have formed the group since an earlier call received these handshakes.
-  [[nodiscard]] std::vector<std::size_t> outdated_handshakes() const {
-    const ServerList& servers = cluster().servers();
-    std::vector<std::size_t> outdated;
-    if (servers.has_majority() || !cluster().discovery().settled()) {
-      return outdated;
-    }
-    for (std::size_t index = 0; index < servers.size(); ++index) {
-      const ConnectionState& state = servers[index].state;
-      if (state.connected && !servers.assembly().votes(index) && state.opened < started_at()) {
-        outdated.push_back(index);
-      }
-    }
-    return outdated;
-  }
-
   void check_handshakes() {
-    if (!outdated_handshakes().empty()) {
-      later([this] {
-        for (const std::size_t index : outdated_handshakes()) {
-          cluster().discovery().renew_handshake(index);
-        }
-      });
-    } else if (has_never_formed(cluster(), name()) && !cluster().servers().remembered_group() &&
-               !cluster().servers().assembly().half_entered()) {
+    if (!renew_old_handshakes() && has_never_formed(cluster(), name()) &&
+        !cluster().servers().remembered_group() && !cluster().servers().assembly().half_entered()) {
       lock_.emplace();
       end_step();
     }

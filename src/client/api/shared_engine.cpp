@@ -140,8 +140,11 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
 }
 
 std::shared_ptr<SharedEngine> SharedEngine::for_inspection(
-    const ClientContext& context, const std::shared_ptr<const void>& owner) {
-  const auto usual = find_or_start(context, true, owner);
+    const ClientContext& context, bool starts, const std::shared_ptr<const void>& owner) {
+  const auto usual = find_or_start(context, starts, owner);
+  if (!usual) {
+    return nullptr;
+  }
   {
     std::shared_ptr<SharedEngine> failed;  // The last reference must be dropped without the mutex.
     const MutexLock lock(of_this_process<SharedEngines>().mutex);

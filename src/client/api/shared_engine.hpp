@@ -24,9 +24,9 @@ class SharedEngine final : public EngineHandle {
       const ClientContext& context, bool starts = true,
       const std::shared_ptr<const void>& owner = {});
   // Returns the result of of() if that engine is already in use. Otherwise it returns an engine
-  // that changes nothing on the servers, and that lasts until the other one is used or ends.
+  // that neither forms a group nor retires a server. It lasts until the other one is used or ends.
   [[nodiscard]] static std::shared_ptr<SharedEngine> for_inspection(
-      const ClientContext& context, const std::shared_ptr<const void>& owner);
+      const ClientContext& context, bool starts, const std::shared_ptr<const void>& owner = {});
   // Keeps the engine for this configuration running, and connects it if `opens` is set. The result
   // does not count as a user, so a blocking call can still run the loop. Throws like of().
   [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context, bool opens);

@@ -143,7 +143,7 @@ Result<LeaseSource> shared_source(const std::string* name, const Client& client,
   TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
     return LeaseSource{use == EngineUse::inspection
-                           ? SharedEngine::for_inspection(context->client, context)
+                           ? SharedEngine::for_inspection(context->client, true, context)
                            : SharedEngine::of(context->client, true, context),
                        context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had

@@ -134,6 +134,33 @@ void LockOperation::check_deadline() {
   left.count() > 0 ? timer_.set_after(left) : finish_step(false);
 }
 
+std::vector<std::size_t> LockOperation::old_handshakes() const {
+  const ServerList& servers = cluster().servers();
+  std::vector<std::size_t> old;
+  if (servers.has_majority() || !cluster().discovery().settled()) {
+    return old;
+  }
+  for (std::size_t index = 0; index < servers.size(); ++index) {
+    const ConnectionState& state = servers[index].state;
+    if (state.connected && !servers.assembly().votes(index) && state.opened < started_) {
+      old.push_back(index);
+    }
+  }
+  return old;
+}
+
+bool LockOperation::renew_old_handshakes() {
+  if (old_handshakes().empty()) {
+    return false;
+  }
+  later([this] {
+    for (const std::size_t index : old_handshakes()) {
+      cluster().discovery().renew_handshake(index);
+    }
+  });
+  return true;
+}
+
 void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::move(task))); }
 
 LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std::string who,

@@ -57,6 +57,9 @@ class LockOperation : public AsyncOperation, private Engine::User {
     hurry_.start(limit);
     hurry_.hurry();
   }
+  // Another client may have formed the group since an earlier operation received the handshakes.
+  // Returns true if any of them has to be repeated for that reason.
+  bool renew_old_handshakes();
   // Calls `task` from the event loop, unless this operation is destroyed first.
   void later(Runtime::Task task);
 
@@ -90,6 +93,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void on_fatal(const Error& error) override { fail_step(error); }
   void on_change(std::size_t server) override;
 
+  [[nodiscard]] std::vector<std::size_t> old_handshakes() const;
   void enter_engine();
   void check_deadline();
   void check_servers();

@@ -32,7 +32,7 @@ class RecordRead final : public LockOperation {
       reader_->read();
     };
     const auto on_change = [this] {
-      if (has_never_formed(cluster(), name())) {
+      if (!renew_old_handshakes() && has_never_formed(cluster(), name())) {
         on_record(Record{});
       }
     };
