@@ -140,6 +140,7 @@ ShellAcceptor::Output ShellAcceptor::start(const Request& request) {
   request_ = request;
   lost_ = 0;
   has_fresh_floor_ = false;
+  has_read_again_ = false;
   if (const auto* post = std::get_if<Post>(&request)) {
     return ask(Asked::post, "T " + place_.key + ' ' + post->ticket.claim.client.text + ' ' +
                                 (post->remove ? "-" : ticket_text(post->ticket)));
@@ -242,13 +243,8 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   if (asked == Asked::post && result.starts_with('-') && learn(result)) {
     return answer(Verdict::state);
   }
-  if (fails_checksum(result)) {
-    return on_trouble("corrupt fails its checksum");
-  }
-  if (asked == Asked::post || !learn(result)) {
-    known_.reset();
-    return fault(FaultKind::corrupt, "its store returned an invalid reply; check " + place_.key +
-                                         " in the store's directory");
+  if (fails_checksum(result) || asked == Asked::post || !learn(result)) {
+    return on_invalid_reply(asked, result);
   }
   if (std::holds_alternative<Read>(*request_) || std::holds_alternative<Post>(*request_)) {
     return answer(Verdict::state);
@@ -258,6 +254,21 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
                  "too many clients are updating this lock concurrently; try again");
   }
   return evaluate(true, asked == Asked::durable_get);
+}
+
+// Other output of the login can garble a reply, so only a repeated read shows that a file is damaged.
+ShellAcceptor::Output ShellAcceptor::on_invalid_reply(Asked asked, std::string_view result) {
+  known_.reset();
+  const bool was_read = asked == Asked::get || asked == Asked::durable_get;
+  if (was_read && !std::exchange(has_read_again_, true)) {
+    return ask(asked, (asked == Asked::get ? "G " : "D ") + place_.key);
+  }
+  if (was_read && fails_checksum(result)) {
+    return on_trouble("corrupt fails its checksum");
+  }
+  return fault(
+      was_read ? FaultKind::corrupt : FaultKind::unreachable,
+      "its store returned an invalid reply; check " + place_.key + " in the store's directory");
 }
 
 ShellAcceptor::Output ShellAcceptor::on_floor(std::string_view result) {
@@ -274,7 +285,7 @@ ShellAcceptor::Output ShellAcceptor::on_swapped(std::string_view pointer) {
   known_->pointer = pointer;
   if (!parse_pointer(pointer)) {
     known_.reset();
-    return fault(FaultKind::corrupt,
+    return fault(FaultKind::unreachable,
                  "its store returned an invalid acknowledgment; run dex-lock doctor");
   }
   return answer(verdict_);

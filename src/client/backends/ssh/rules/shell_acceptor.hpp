@@ -87,6 +87,7 @@ class ShellAcceptor {
   [[nodiscard]] Output fault(FaultKind kind, std::string text);
   [[nodiscard]] Output on_trouble(std::string_view reason);
   [[nodiscard]] Output on_swapped(std::string_view pointer);
+  [[nodiscard]] Output on_invalid_reply(Asked asked, std::string_view result);
   [[nodiscard]] Output on_floor(std::string_view result);
   [[nodiscard]] bool learn(std::string_view result);
   [[nodiscard]] std::string swap_line();
@@ -101,6 +102,7 @@ class ShellAcceptor {
   std::vector<Ticket> tickets_;  // These are from the latest listing.
   TokenFloor floor_;
   bool has_fresh_floor_ = false;  // The floor was read for the current request.
+  bool has_read_again_ = false;   // The current request has had an invalid reply.
   std::uint32_t lost_ = 0;
 };
 

@@ -23,7 +23,8 @@ ShellAcceptor acceptor() {
 Reply reply_to_read(const std::string& result) {
   ShellAcceptor asked = acceptor();
   EXPECT_EQ(asked.start(Read{}).line, "G g.i.e1 n");
-  return asked.on_result(result).reply.value();
+  const auto first = asked.on_result(result);
+  return first.reply ? *first.reply : asked.on_result(result).reply.value();
 }
 
 bool is_corrupt(const Reply& reply) {
@@ -53,8 +54,27 @@ TEST(ShellAcceptor, RefusesAnAcknowledgementWithAPointerThatIsNone) {
     static_cast<void>(asked.start(Prepare{.ballot = {1, 4, {5, 7}, 0}}));
     const auto swap = asked.on_result("= 3.2-wx1.0 n " + std::string(kFree));
     ASSERT_TRUE(swap.line && swap.line->starts_with("C g.i.e1 n 3.2-wx1.0 "));
-    EXPECT_TRUE(is_corrupt(asked.on_result("ok " + pointer).reply.value())) << pointer;
+    const Reply reply = asked.on_result("ok " + pointer).reply.value();
+    EXPECT_EQ(std::get<Fault>(reply).kind, FaultKind::unreachable) << pointer;
+    EXPECT_FALSE(asked.seen()) << pointer;
   }
+}
+
+TEST(ShellAcceptor, ReadsAgainAfterOneGarbledReply) {
+  ShellAcceptor asked = acceptor();
+  for (int request = 0; request < 2; ++request) {
+    static_cast<void>(asked.start(Read{}));
+    EXPECT_EQ(asked.on_result("= 3.2-wx1.0 n garbled").line, "G g.i.e1 n");
+    const Reply reply = asked.on_result("= 3.2-wx1.0 n " + std::string(kFree)).reply.value();
+    EXPECT_TRUE(std::holds_alternative<Answer>(reply));
+  }
+}
+
+TEST(ShellAcceptor, TreatsAGarbledReplyToAWriteAsLost) {
+  ShellAcceptor asked = acceptor();
+  static_cast<void>(asked.start(Prepare{.ballot = {1, 4, {5, 7}, 0}}));
+  ASSERT_TRUE(asked.on_result("= 3.2-wx1.0 n " + std::string(kFree)).line);
+  EXPECT_EQ(std::get<Fault>(asked.on_result("garbled").reply.value()).kind, FaultKind::unreachable);
 }
 
 TEST(ShellAcceptor, GoesOnFromWhatAnotherHasSeen) {
