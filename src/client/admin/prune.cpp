@@ -73,6 +73,10 @@ class PruneRun final : public Pruning {
     std::erase_if(plan_.outcomes, [this](const PrunedOutcome& one) {
       return !std::ranges::binary_search(unused_, one.name, {}, &UnusedLock::name);
     });
+    if (const std::string why = queries_.server(0).link->why_blocked(); !why.empty()) {
+      plan_.warnings.push_back(
+          why + " | all locks count as held until then; acquire any lock, then run prune again");
+    }
     unmatched_patterns_.erase("*");
     for (const std::string& pattern : unmatched_patterns_) {
       plan_.warnings.push_back("no lock matches " + quoted_text(pattern));

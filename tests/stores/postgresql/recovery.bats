@@ -81,6 +81,7 @@ shows_remaining_wait() {
   dex-lock database --yes --failover-wait 1h
   dex-lock restored --yes
   [[ $(dex-lock status) == *"blocked until one client has waited 1 h; that wait starts when"* ]]
+  [[ $(dex-lock prune --idle 0 --dry-run 2>&1) == *"blocked until one client has waited 1 h"*"count as held until then"* ]]
   on_host waiter beside waiter dex-lock run --timeout 6 job -- true
   eventually shows_remaining_wait status
   shows_remaining_wait show other

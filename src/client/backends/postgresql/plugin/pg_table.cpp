@@ -57,6 +57,11 @@ std::string second_table_warning(const std::string& schema, const std::string& o
          kPgMoveAdvice;
 }
 
+std::string missing_table_warning(const std::string& schema, const std::string& other) {
+  return "lock_schema selects " + schema + ".dex_lock, which does not exist, so the locks in " +
+         other + ".dex_lock are not shown | unless you want separate locks, " + kPgMoveAdvice;
+}
+
 std::string default_schema_warning(const std::string& schema) {
   return "created the table " + schema +
          ".dex_lock, because lock_schema is not set | a migration tool that manages this schema "
@@ -210,6 +215,9 @@ void PgTable::use_requested(const Schemas& schemas, const std::string& other) {
   } else if (schemas.hides_public(schemas.requested)) {
     finish(table_could_hide(schemas.requested, "public"));
   } else {
+    if (is_second && !options_.may_create) {
+      options_.warn(missing_table_warning(schemas.requested, other));
+    }
     create(schemas.requested, !schemas.has_requested,
            address_.is_strict ? has_no_table(kPgInSearchPath) : "true");
   }
