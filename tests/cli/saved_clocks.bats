@@ -33,6 +33,15 @@ hold_elsewhere() {
   DEXLOCK_STATE=$PLACE/elsewhere eventually get-lock --owner holder job "$1" 0
 }
 
+@test "remaining gives the same time in every time namespace" {
+  for offsets in '0 100000' '100000 0' '100000 200000' '100000 100000'; do
+    run -0 unshare --time --fork --boottime "${offsets% *}" dex-lock run --timeout 1000 job -- \
+      unshare --time --fork --boottime "${offsets#* }" dex-lock remaining
+    ((${output%.*} > 500 && ${output%.*} < 1000))
+  done
+  run -0 dex-lock run --timeout 1000 job -- unshare --time --fork --boottime 100000 dex-lock remaining --need 500
+}
+
 @test "a later time namespace does not take a held lock" {
   hold_elsewhere 3600
   run -1 ahead 100 get-lock --owner rival job 3600

@@ -39,6 +39,7 @@ void DeadlineFile::set(std::chrono::nanoseconds deadline) const {
 }
 
 Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
+  const auto lead = ProcessFile::clock_lead(path);
   const UniqueFd file = ProcessFile::open(path);
   if (file.get() < 0 && errno == EACCES) {
     return fail(Errc::not_permitted,
@@ -58,8 +59,13 @@ Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
     if (error != std::errc() || end != first.data() + kDeadlineDigits || first.back() != '\n') {
       return no_deadline();
     }
+    if (!lead) {
+      return fail(Errc::not_permitted,
+                  "cannot read the remaining time because dex-lock run is in another time "
+                  "namespace with unknown offsets; run both commands in the same namespace");
+    }
     if (first == second) {
-      return std::chrono::nanoseconds(deadline);
+      return std::chrono::nanoseconds(deadline) - *lead;
     }
   }
   return no_deadline();

@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -74,6 +75,9 @@ class ProcessFile {
   // Opens the file of another process for reading. It fails with ENOENT if that process has ended,
   // and with EACCES if it belongs to another user.
   [[nodiscard]] static UniqueFd open(const std::string& path);
+  // Returns how far boot_time() in the process that has this file is ahead of the caller's, or
+  // nothing if that is unknown.
+  [[nodiscard]] static std::optional<std::chrono::nanoseconds> clock_lead(const std::string& path);
 
   ProcessFile(ProcessFile&&) = default;
   ProcessFile& operator=(ProcessFile&&) = delete;

@@ -15,9 +15,10 @@ namespace dexlock {
 [[nodiscard]] std::string read_boot_id();
 [[nodiscard]] std::string read_machine_id();
 
-// Returns the offsets of this process's time namespace as one line, which is empty if all are zero.
+// Returns the offsets of a process's time namespace as one line, which is empty if all are zero.
 // Returns nothing if they are unknown.
-[[nodiscard]] std::optional<std::string> read_clock_offsets();
+[[nodiscard]] std::optional<std::string> read_clock_offsets(
+    const std::filesystem::path& process = "/proc/self");
 // Returns the exact date at which the monotonic clock showed zero. It changes with every boot, and
 // also when the date is set or the machine sleeps.
 [[nodiscard]] std::optional<std::chrono::nanoseconds> read_clock_origin();

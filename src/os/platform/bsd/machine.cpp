@@ -83,7 +83,7 @@ std::expected<std::optional<std::string>, int> network_file_system_at(
   return is_local ? std::nullopt : std::optional(type);
 }
 
-std::optional<std::string> read_clock_offsets() { return ""; }
+std::optional<std::string> read_clock_offsets(const std::filesystem::path&) { return ""; }
 
 std::optional<std::chrono::nanoseconds> read_clock_origin() { return std::nullopt; }
 

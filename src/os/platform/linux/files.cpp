@@ -13,6 +13,10 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <sstream>
+
+#include "os/platform/machine.hpp"
+#include "os/platform/system_queries.hpp"
 
 namespace dexlock {
 namespace {
@@ -100,6 +104,27 @@ std::optional<ProcessFile> ProcessFile::create(const std::string& name) {
 }
 
 UniqueFd ProcessFile::open(const std::string& path) { return open_small(path); }
+
+std::optional<std::chrono::nanoseconds> ProcessFile::clock_lead(const std::string& path) {
+  const auto process = std::filesystem::path(path).parent_path().parent_path();
+  std::error_code ignored;
+  if (std::filesystem::read_symlink(process / "ns/time", ignored) == namespace_name("time")) {
+    return std::chrono::nanoseconds(0);
+  }
+  const auto theirs = read_clock_offsets(process);
+  const auto ours = read_clock_offsets();
+  if (!theirs || !ours) {
+    return std::nullopt;
+  }
+  const auto boot_offset = [](const std::string& offsets) {
+    std::int64_t whole = 0;
+    std::int64_t fraction = 0;
+    // The first two fields belong to the monotonic clock.
+    std::istringstream(offsets) >> whole >> fraction >> whole >> fraction;
+    return std::chrono::seconds(whole) + std::chrono::nanoseconds(fraction);
+  };
+  return boot_offset(*theirs) - boot_offset(*ours);
+}
 
 ProcessFile::~ProcessFile() = default;
 

@@ -66,15 +66,17 @@ std::string namespace_name(const std::string& kind) {
   return std::filesystem::read_symlink("/proc/self/ns/" + kind, ignored);
 }
 
-std::optional<std::string> read_clock_offsets() {
+std::optional<std::string> read_clock_offsets(const std::filesystem::path& process) {
   constexpr std::string_view kInitialNamespace = "time:[4026531834]";
-  const std::string space = namespace_name("time");
+  std::error_code ignored;
+  const std::string space = std::filesystem::read_symlink(process / "ns/time", ignored);
   if (space.empty() || space == kInitialNamespace) {
     return "";
   }
   // The file describes the namespace of this process's future children.
-  const auto text = read_process_file("/proc/self/timens_offsets", 256);
-  if (!text || text->empty() || space != namespace_name("time_for_children")) {
+  const auto text = read_process_file(process / "timens_offsets", 256);
+  if (!text || text->empty() ||
+      space != std::filesystem::read_symlink(process / "ns/time_for_children", ignored)) {
     return std::nullopt;
   }
   std::istringstream fields(*text);

@@ -136,6 +136,10 @@ UniqueFd ProcessFile::open(const std::string& path) {
   return file;
 }
 
+std::optional<std::chrono::nanoseconds> ProcessFile::clock_lead(const std::string&) {
+  return std::chrono::nanoseconds(0);
+}
+
 ProcessFile::~ProcessFile() {
   if (fd_.get() >= 0) {
     ::unlink(path_.c_str());
