@@ -295,6 +295,19 @@ print("cut off", flush=True)' "$PORT"
   eventually shows '2 of 3 lock servers reachable: a majority'
 }
 
+# The reading must end within the eight seconds for which a scrape waits.
+# bats test_tags=timed
+@test "the first scrape after a majority has hung reports the outage" {
+  three_sockets
+  get-lock --owner me job 60
+  dashboard
+  has_majority() { get /metrics | grep -qx 'dexlock_majority 1'; }
+  eventually has_majority
+  kill -STOP "${PID[b]}" "${PID[c]}"
+  sleep 1.1 # A reading is reused for a second.
+  get /metrics | grep -qx 'dexlock_majority 0'
+}
+
 @test "metrics: on the dashboard, and once by failover metrics" {
   package web
   echo 'echo "a \"quoted\" text"; exit 9' >start-of-web-on-b

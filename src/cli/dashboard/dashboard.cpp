@@ -93,7 +93,7 @@ Result<std::unique_ptr<Dashboard>> Dashboard::open(asio::io_context& loop,
 
 Dashboard::Dashboard(asio::io_context& loop, std::unique_ptr<JobInspector> inspector,
                      DashboardOptions options)
-    : loop_(loop), options_(std::move(options)), limit_(loop) {
+    : loop_(loop), options_(std::move(options)) {
   if (options_.allow_changes) {
     token_ = random_hex(kSecretBytes);
   }
@@ -117,13 +117,13 @@ HttpPages::Pages Dashboard::pages() {
   pages["/"].on_get = [this](const HttpRequest& request, const Answer& answer) {
     const std::string filter = requested_filter(request);
     watch_->watch_jobs(filter);
-    with_look([this, filter, answer] { answer(html(filter)); });
+    with_look(browsers_, [this, filter, answer] { answer(html(filter)); });
   };
   pages["/metrics"].on_get = [this](const HttpRequest&, const Answer& answer) {
-    with_look([this, answer] { answer(metrics()); });
+    with_look(scrapers_, [this, answer] { answer(metrics()); });
   };
   pages["/api/status.json"].on_get = [this](const HttpRequest&, const Answer& answer) {
-    with_look([this, answer] {
+    with_look(browsers_, [this, answer] {
       answer({.type = "application/json",
               .fields = {{"Cross-Origin-Resource-Policy", "same-origin"}},
               .body = dashboard_json(page())});
@@ -135,23 +135,23 @@ HttpPages::Pages Dashboard::pages() {
   return pages;
 }
 
-void Dashboard::with_look(std::function<void()> then) {
+void Dashboard::with_look(Waiters& waiters, std::function<void()> then) {
   const bool fresh = look_ != nullptr && !stale_ &&
                      std::chrono::steady_clock::now() - look_->when < kDashboardFresh;
   if (fresh) {
     then();
     return;
   }
-  waiting_.push_back(std::move(then));
+  waiters.answers.push_back(std::move(then));
   if (!std::exchange(looking_, true)) {
     stale_ = false;
     watch_->look();
   }
-  if (waiting_.size() == 1) {
-    limit_.expires_after(kDashboardWait);
-    limit_.async_wait([this, alive = alive_](const boost::system::error_code& ec) {
+  if (waiters.answers.size() == 1) {
+    waiters.timer.expires_after(waiters.limit);
+    waiters.timer.async_wait([&waiters, alive = alive_](const boost::system::error_code& ec) {
       if (!ec && *alive) {
-        answer_all();
+        waiters.answer_all();
       }
     });
   }
@@ -160,12 +160,13 @@ void Dashboard::with_look(std::function<void()> then) {
 void Dashboard::on_look(std::shared_ptr<const DashboardLook> look) {
   look_ = std::move(look);
   looking_ = false;
-  limit_.cancel();
-  answer_all();
+  browsers_.answer_all();
+  scrapers_.answer_all();
 }
 
-void Dashboard::answer_all() {
-  for (const auto& then : std::exchange(waiting_, {})) {
+void Dashboard::Waiters::answer_all() {
+  timer.cancel();
+  for (const auto& then : std::exchange(answers, {})) {
     then();
   }
 }
@@ -194,8 +195,8 @@ HttpReply Dashboard::html(const std::string& filter) const {
 }
 
 HttpReply Dashboard::metrics() const {
-  if (look_ == nullptr) {
-    return refused(503, "no data from the lock servers yet; try again shortly");
+  if (look_ == nullptr || std::chrono::steady_clock::now() - look_->when > kScrapeAgeMax) {
+    return refused(503, "no current data from the lock servers yet; try again shortly");
   }
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
           .fields = {},
