@@ -52,6 +52,9 @@ read_lesson() {
   case $lesson_verb in
     C) read_sources_as_line "$store_sources/create.sh" "$library/renewal.sh" && text="$text offer_renewal" ;;
     [AF]) read_sources_as_line "$store_sources/group.sh" ;;
+    # init-lock does not write to the lock, because that would restart every waiter's observation.
+    G) [ "$call" != probe ] ||
+      text='one=$dir/${active-}/'$key'; test ! -d "$one" || test -w "$one" || { echo "1 ! write Permission denied"; exit; }' ;;
   esac
   lesson=$text
 }
