@@ -11,7 +11,7 @@ import importlib
 import sys
 import threading
 import weakref
-from typing import Any, Optional
+from typing import Any, List, Optional
 
 from ._lazy import asyncio
 
@@ -21,15 +21,29 @@ SPARE_THREAD_DELAY = 0.1  # seconds
 
 
 class JobSeries:
-    """The jobs of one task that have used a lock. The task and the futures of these jobs refer to their series."""
+    """The jobs of one task that have used a lock. The task and the futures of these jobs refer to their series.
 
-    def __init__(self, job: Any) -> None:
+    A task starts a new series if it has abandoned a job that is still running.
+    """
+
+    def __init__(self, previous: Optional[JobSeries]) -> None:
+        self._earlier = [weakref.ref(series) for series in ([previous, *previous.earlier()] if previous else [])]
+
+    def earlier(self) -> List[JobSeries]:
+        """Returns the task's earlier series that are still in use, newest first."""
+        return [series for series in [reference() for reference in self._earlier] if series is not None]
+
+    def add(self, job: Any) -> None:
+        """The job must call this on its own thread."""
         self.latest = weakref.ref(job)
+        self._worker = threading.current_thread()
+        self._idle_since = getattr(self._worker, "idle_since", None)  # AnyIO replaces this object after each job.
 
     def is_abandoned(self) -> bool:
-        """Returns True if the task has stopped waiting for a job, which may then run concurrently with later ones."""
+        """Returns True if the task has stopped waiting for a job that is still running."""
         job = self.latest()
-        return job is not None and job.cancelled()
+        return (job is not None and job.cancelled() and self._worker.is_alive()
+                and getattr(self._worker, "idle_since", None) is self._idle_since)
 
 
 def _current_job() -> Any:
@@ -66,11 +80,18 @@ def current_series() -> Optional[JobSeries]:
     task = _task_of(job)
     series = getattr(task, "_dexlock_series", None)
     if series is None or series.is_abandoned():
-        series = JobSeries(job)
-    series.latest = weakref.ref(job)
+        series = JobSeries(series)
+    series.add(job)
     for part in job, task or job:
         setattr(part, "_dexlock_series", series)
     return series
+
+
+def is_used_by_abandoned_job(owner: object) -> bool:
+    """Returns True if `owner` is an earlier series of the caller's task, and an abandoned job may be using its lock."""
+    caller = current_series() if isinstance(owner, JobSeries) else None
+    earlier: List[Any] = [] if caller is None else caller.earlier()
+    return owner in earlier and any([series.is_abandoned() for series in earlier[:earlier.index(owner) + 1]])
 
 
 def request_spare_thread(thread: object) -> Any:

@@ -7,6 +7,7 @@ import dis
 import functools
 import inspect
 import sys
+import threading
 import weakref
 from typing import Any, Callable, Dict, Optional, Tuple, TypeVar
 
@@ -32,7 +33,7 @@ class Claim(Turn):
     def __init__(self, scope: Scope, turns: Turns, wake: Callable[[], None]) -> None:
         super().__init__(current_owner(), wake)
         self.scopes = {scope: None}
-        self.exiting: Optional[Scope] = None  # The `with` block of this scope is ending.
+        self.exiting: Dict[int, Scope] = {}  # These are the scopes whose `with` blocks are ending, by thread.
         self.hold: Optional[Hold] = None
         self.is_held = False
         self.on_release: Optional[Callable[[], object]] = None
@@ -40,8 +41,9 @@ class Claim(Turn):
         scope.claim = self
 
     def next_to_end(self) -> Scope:
-        if self.exiting is not None and self.exiting in self.scopes:
-            return self.exiting
+        exiting = self.exiting.get(threading.get_ident())
+        if exiting is not None and exiting in self.scopes:
+            return exiting
         scopes = list(self.scopes)
         return scopes[-1] if scopes else Scope()
 
@@ -54,7 +56,7 @@ class Claim(Turn):
         self.scopes.pop(scope, None)
         if not self.scopes:
             self.mark_released()
-            self.exiting = None
+            self.exiting.clear()
             if self.hold is not None:
                 self.hold.give_up()
             self._turns.leave(self)
@@ -144,7 +146,7 @@ def _reference_until_freed(anchor: object) -> weakref.ref[Any]:
 
 def _exit_block(scope: Scope, method: Callable[..., Any], *arguments: object) -> Any:
     if scope.claim is not None:
-        scope.claim.exiting = scope
+        scope.claim.exiting[threading.get_ident()] = scope
     return method(*arguments)
 
 

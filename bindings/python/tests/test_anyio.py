@@ -19,6 +19,42 @@ async def until(true):
         await asyncio.sleep(0.01)
 """
 
+ABANDONING = """
+import contextlib, subprocess
+from anyio.to_thread import run_sync
+
+def is_free():
+    return subprocess.run(["dex-lock", "run", "--try", "x", "true"], stderr=subprocess.DEVNULL).returncode == 0
+
+def in_block(manager):
+    with manager if isinstance(manager, dexlock.Lock) else manager():
+        yield
+
+class Job:
+    def __init__(self):
+        self.may_leave, self.is_inside, self.was_held, self.has_left = threading.Event(), False, False, False
+
+    def run(self, manager):
+        for _ in in_block(manager):
+            self.is_inside = True
+            self.may_leave.wait(60)
+            self.was_held = not is_free()
+        self.has_left = True
+
+    async def finish(self):
+        self.may_leave.set()
+        await until(lambda: self.has_left)
+
+async def abandon(job, *call):
+    with anyio.CancelScope() as scope:
+        asyncio.ensure_future(until(lambda: job.is_inside)).add_done_callback(lambda _: scope.cancel())
+        try:
+            await run_sync(*call, cancellable=True)
+        except asyncio.CancelledError as error:
+            job.error = error  # Its traceback keeps the job's future alive, as a logged error would.
+            raise
+"""
+
 
 class AnyioTest(PlaceTest):
 
@@ -136,4 +172,80 @@ async def main():
     await until(has_left.is_set)
     assert await anyio.to_thread.run_sync(lock.acquire)
     await anyio.to_thread.run_sync(lock.release)
+""")
+
+    def test_a_request_releases_its_rlock_when_the_job_that_it_abandoned_has_finished(self):
+        self.check(ABANDONING + """
+lock = dexlock.RLock("x")
+
+@contextlib.contextmanager
+def calls():
+    lock.acquire()
+    try:
+        yield
+    finally:
+        lock.release()
+
+@contextlib.contextmanager
+def checked():
+    lock.check()
+    yield
+
+async def main():
+    for outer in lock, calls:
+        for inner in lock, calls, checked:
+            for finishes_first in True, False:
+                request = contextlib.contextmanager(in_block)(outer)
+                await run_sync(request.__enter__)
+                job = Job()
+                await abandon(job, job.run, inner)
+                if finishes_first:
+                    await job.finish()
+                else:
+                    asyncio.get_running_loop().call_later(0.2, job.may_leave.set)
+                await run_sync(request.__exit__, None, None, None)
+                assert job.was_held and is_free()
+""")
+
+    def test_a_request_nests_in_its_rlock_only_after_the_jobs_that_it_abandoned(self):
+        self.check(ABANDONING + """
+lock = dexlock.RLock("x", once="key")
+
+async def main():
+    await run_sync(lock.acquire)
+    for _ in range(2):
+        job = Job()
+        await abandon(job, job.run, lock)
+        assert not await run_sync(lock.acquire, False)
+        assert not await run_sync(lock.acquire, True, 0.05)
+        asyncio.get_running_loop().call_later(0.2, job.may_leave.set)
+        assert await run_sync(lock.acquire) and job.was_held
+        await run_sync(lock.release)
+        assert not is_free()
+    await run_sync(lock.mark_done)
+    await run_sync(lock.release)
+    assert dexlock.Lock("x", once="key")(lambda: "ran again")() is None
+""")
+
+    def test_a_request_and_its_abandoned_job_can_leave_their_blocks_concurrently(self):
+        self.check(ABANDONING + """
+class SlowLock(dexlock.RLock):
+    def release(self):
+        job.run(contextlib.nullcontext)
+        super().release()
+
+job = Job()
+
+def nested():
+    with SlowLock("x"):
+        pass
+    job.was_held = not is_free()
+
+async def main():
+    request = contextlib.contextmanager(in_block)(dexlock.RLock("x"))
+    await run_sync(request.__enter__)
+    await abandon(job, nested)
+    asyncio.get_running_loop().call_later(0.2, job.may_leave.set)
+    await run_sync(request.__exit__, None, None, None)
+    assert job.was_held and is_free()
 """)
