@@ -173,7 +173,6 @@ class SimulatedCasStore : public CasStore {
                                 .host = process_.host().index(),
                                 .listener = {delivered(std::move(listener.on_news)),
                                              delivered(std::move(listener.on_listening))}});
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void examine(Handler<std::vector<StoreFinding>> handler) override {
@@ -194,8 +193,6 @@ class SimulatedCasStore : public CasStore {
   // Returns a function that runs `handler` on the process's event loop, if this still exists then.
   template <class... Arguments>
   std::function<void(Arguments...)> delivered(std::function<void(Arguments...)> handler) {
-    // The analyzer does not see that the returned function owns the copy of `handler`.
-    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks)
     return alive_.only([this, handler](Arguments... arguments) {
       process_.deliver(alive_.only([handler, arguments...] { handler(arguments...); }));
     });

@@ -108,7 +108,6 @@ class CallPool {
   using SlotAt = typename std::list<Slot>::iterator;
 
   void dispatch(bool may_connect) {
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     for (auto slot = slots_.begin(); slot != slots_.end() && !waiting_.empty(); ++slot) {
       if (slot->is_ready && !slot->job) {
         slot->job = std::move(waiting_.front());

@@ -55,7 +55,6 @@ class HeldLock final : public AsyncLease {
     }
   }
 
-  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
   // The handle of the engine must not be shared with another lease.
   Result<void> acquire(const std::stop_token& stop) {
     callbacks_ = keeper_->refers_to_holder() ? ProgramCallbacks::possible : ProgramCallbacks::none;
@@ -80,7 +79,6 @@ class HeldLock final : public AsyncLease {
       });
     });
   }
-  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   void start_release(TimeLimit limit, Completion<void> done) override {
     facts_->end("released");
@@ -92,7 +90,6 @@ class HeldLock final : public AsyncLease {
   Result<void> release(milliseconds limit) override { return release_within(limit); }
 
   Result<void> release_within(TimeLimit limit) {
-    // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
     const auto start = [&](auto done) {
       start_release(limit, [this, done = std::move(done)](Result<void> released) {
         // Where the holder cannot tell, the destructor need not wait for this thread once more.
@@ -104,7 +101,6 @@ class HeldLock final : public AsyncLease {
       });
     };
     return wait_outside_callback<void>(*engine_, start, callbacks_);
-    // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
   }
 
   void start_set_value(std::string text, TimeLimit limit, Completion<void> done) override {
@@ -173,7 +169,6 @@ class HeldLock final : public AsyncLease {
  private:
   void write(WriteQueue::Send send, TimeLimit limit, Completion<void> done) {
     callbacks_ = ProgramCallbacks::possible;  // `done` may belong to the program.
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     post([send, limit, done](LeaseKeeper& keeper) { keeper.writes().add(send, limit, done); });
   }
 
@@ -212,7 +207,6 @@ void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token
       done(std::unexpected(granted.error()));
     }
   });
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 }  // namespace

@@ -131,7 +131,6 @@ void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::strin
     return start_lease_set(on.runtime(), locks, std::move(finished));
   };
   start_detached<LeaseSet>(engine, start, on_set);
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 std::vector<std::string> LeaseSource::shuffled(std::vector<std::string> names) const {
@@ -150,7 +149,6 @@ void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::strin
     return start_keyed_pool(on, locks, std::move(finished));
   };
   start_detached<LeasePointer>(engine, start, std::move(done));
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 }  // namespace dexlock

@@ -107,7 +107,6 @@ void LockOperation::finish_step(bool ended) {
       then(ended);
     });
   }
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 void LockOperation::fail_step(Error error) {

@@ -303,7 +303,6 @@ class ChangeAttempt {
                return queries_.awaits_answer(one.first);
              });
     };
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     wait_for(
         has_result, [] { return true; }, kEnterLimit,
         [this, then] { then(std::exchange(reported_busy_, false)); });

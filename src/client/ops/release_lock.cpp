@@ -39,7 +39,6 @@ class OwnerRelease : public LockOperation {
     const auto saved = may_hold ? lock_.state.save(given_up(lock_.saved)) : Result<void>();
     if (!may_hold || !saved) {
       later([saved, released = std::move(released)] { released(saved); });
-      // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
       return;
     }
     run_step({.limit = TimeLimit::at_least(limit),

@@ -348,10 +348,8 @@ class Reserve final : public AsyncOperation {
   void release_then(const std::function<void()>& next) {
     if (!lease_) {
       runtime_.post(alive_.only(next));
-      // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
       return;
     }
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     lease_->start_release(kGiveBackLimit, alive_.only([this, next](const Result<void>&) {
       lease_.reset();
       next();

@@ -258,7 +258,6 @@ NextStep Acquiring::propose_grant(Instant now, Attempts& attempts, const Contend
   Operation operation =
       grant_operation(now, attempts, contender,
                       takes_turn(contender) ? acquire_in_turn : acquire_unless_waited_for);
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.joins_queue = is_queued;
   operation.insists = std::exchange(insists_, false);
   operation.intent = operation.insists ? Intent::plain : Intent::acquire;
@@ -289,7 +288,6 @@ std::optional<Propose> Acquiring::propose_eviction(SessionStep& step, Attempts& 
   }
   Operation operation = grant_operation(step.now, attempts, contender,
                                         eviction_change(*basis, record, contender.setup().servers));
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.intent = Intent::evict;
   operation.victim = basis->victim.token;
   operation.beat = basis->beat;

@@ -295,7 +295,6 @@ NextStep Holding::attempt(SessionStep& step, Attempts& attempts, const Contender
                              contender.place().departed(step.now)),
       .want_sticky = false,
       .open = true}};
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 NextStep Holding::on_value_sent() const {

@@ -27,7 +27,6 @@ constexpr std::size_t kUnbatchedPruneLocks = 1000;
 void list_names_from(CasStore& store, const std::string& cursor,
                      const std::shared_ptr<LockNames>& names,
                      const CasStore::Handler<LockNames>& handler) {
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   store.list({.cursor = cursor}, [&store, names, handler](const Result<CasStore::Page>& page) {
     if (!page) {
       handler(std::unexpected(page.error()));

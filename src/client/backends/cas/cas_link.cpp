@@ -218,7 +218,6 @@ class CasLink final : public Link {
   [[nodiscard]] Fault not_member() const { return other_group_fault(options_.shown); }
 
   void read_root(const CasStore::Handler<void>& handler) {
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     catalog_->refresh(
         CasCatalog::Use::read, runtime_.steady_now(), [this, handler](const Result<void>& done) {
           done&& options_.looks ? wait_->read([handler] { handler({}); }) : handler(done);

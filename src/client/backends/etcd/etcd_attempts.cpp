@@ -262,7 +262,6 @@ void EtcdCalls::sign_in() {
       }
     };
     options_.login->request_token(attempt.endpoint, posted<std::string>(on_token));
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   };
   start(call);
 }

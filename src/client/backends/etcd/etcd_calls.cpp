@@ -68,7 +68,6 @@ EtcdCalls::CallPtr EtcdCalls::new_transaction(EtcdTxn txn, SteadyTime until,
             std::exchange(shared->second, {})(outcome);
           }
         }));
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     shared->first.serializable_from = 0;
   };
   return call;
@@ -89,14 +88,12 @@ void EtcdCalls::grant(std::int64_t id, std::int64_t seconds, SteadyTime until,
                         (*shared)(lease);
                       }
                     }));
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   };
   start(call);
 }
 
 void EtcdCalls::status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) {
   service_->status(endpoint, posted<EtcdStatus>(std::move(handler)));
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 void EtcdCalls::cluster_at(std::size_t endpoint, EtcdHandler<std::uint64_t> handler) {
@@ -111,7 +108,6 @@ void EtcdCalls::cluster_at(std::size_t endpoint, EtcdHandler<std::uint64_t> hand
                          handler(std::unexpected(std::move(outcome.error())));
                        }
                      }));
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 std::unique_ptr<EtcdStream> EtcdCalls::open_stream(std::function<void(const EtcdNews&)> handler) {

@@ -128,7 +128,6 @@ class EtcdLink final : public Link {
     } else {
       post([this, handler = std::move(handler)] { handler(other_group_fault(options_.shown)); });
     }
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void change_group(const GroupStep& step, GroupHandler handler) override {
@@ -143,7 +142,6 @@ class EtcdLink final : public Link {
     }
   }
 
-  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
   void take_group_step(const GroupStep& step, GroupHandler handler) {
     EtcdGroup next = group_;
     // What stands is not written again: all who rest on it compare its revision.
@@ -177,7 +175,6 @@ class EtcdLink final : public Link {
       });
     });
   }
-  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   [[nodiscard]] std::string instead_of_greeting() const override {
     return calls_ && !calls_->last_error().empty()
@@ -257,7 +254,6 @@ class EtcdLink final : public Link {
                           PruneRequest> auto& /*refused*/,
               const ToldHandler& handler) {
     post([this, handler] { handler(cannot_tell()); });
-    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void answer(const Ping& /*asked*/, const ToldHandler& handler) {

@@ -28,7 +28,6 @@ void PgConnector::start_next() {
     return;
   }
   next->task = PgTask::start(loop_, work_of(next));
-  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   if (next->task) {
     stagger_ = loop_.after(kPgStagger, [this] { start_next(); });
     return;

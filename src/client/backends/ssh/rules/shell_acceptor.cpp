@@ -256,7 +256,7 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   return evaluate(true, asked == Asked::durable_get);
 }
 
-// Other output of the login can garble a reply, so only a repeated read shows that a file is damaged.
+// Other output of the login can garble a reply, so only a repeated read proves damage.
 ShellAcceptor::Output ShellAcceptor::on_invalid_reply(Asked asked, std::string_view result) {
   known_.reset();
   const bool was_read = asked == Asked::get || asked == Asked::durable_get;
