@@ -57,17 +57,28 @@ check_tokens() {
   end_holder upper
 }
 
+# With the default timeout, one slow call makes a waiter on an external store stop refreshing its ticket.
 check_arrival_order() {
   local number
-  start_holder first --fifo job
+  start_holder first --fifo --timeout 200 job
   for number in 1 2 3 4 5; do
-    on_host "$number" beside "$number" dex-lock run --fifo job -- sh -c "echo $number >>order"
+    on_host "$number" beside "$number" dex-lock run --verbose --fifo --timeout 200 job -- sh -c "echo $number >>order"
     eventually has_waiters job "$number"
   done
   kill -TERM "${PID[3]}"
   eventually has_waiters job 4
   run -119 next_token --waiting-max 4 job
   end_holder first
-  for number in 1 2 4 5; do ends_with 0 "$number"; done
-  printf '%s\n' 1 2 4 5 | diff - order
+  check_served_in_order job 1 2 4 5
+}
+
+# Each waiter appends its name to the file `order`. A waiter that was overtaken has an `ended` hold in the history if it
+# missed a handover, and none if its ticket had expired.
+check_served_in_order() { # LOCK NAME...
+  local name
+  for name in "${@:2}"; do ends_with 0 "$name"; done
+  printf '%s\n' "${@:2}" | diff - order && return
+  dex-lock history --patience 60 "$1"
+  for name in "${@:2}"; do sed "s/^/waiter $name, pid ${PID[$name]}: /" "$name.err"; done
+  false
 }
