@@ -31,9 +31,11 @@ teardown() {
   has_logins 3
 }
 
+# A job that has waited for three seconds logs in separately, so two logins in a row must take less than that.
 # bats test_tags=timed
 @test "more jobs than MaxSessions allows need only a few more logins" {
   start_holders 22
+  echo "logins: $(logins)"
   [ "$(logins)" -le 6 ]
   holders_succeed
 }
