@@ -28,6 +28,12 @@ foreach(directory conf temp)
   install(DIRECTORY DESTINATION ${compat}/${directory})
 endforeach()
 
+if(CMAKE_SYSTEM_NAME STREQUAL Linux AND CMAKE_SIZEOF_VOID_P EQUAL 8)  # A 32-bit system has two versions of the call.
+  foreach(program dex-lock dex-lock-compat)
+    target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/os/platform/linux/program/real_timers.cpp)
+  endforeach()
+endif()
+
 # What it knows of itself: manual pages, and completion for shells.
 set(share ${PROJECT_BINARY_DIR}/share)
 set(completions bash-completion/completions/dex-lock zsh/site-functions/_dex-lock

@@ -204,10 +204,7 @@ class Client:
         if fake_clock and library:
             self.has_fake_clock = True
             self.set_clock(0)
-            timers = os.path.join(self.folder, "real_timers.so")
-            source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/real_timers.c")
-            subprocess.run(["gcc", "-shared", "-fPIC", "-o", timers, source], check=True)
-            self.environment.update({"LD_PRELOAD": timers + " " + library, "FAKETIME_TIMESTAMP_FILE": self.clock,
+            self.environment.update({"LD_PRELOAD": library, "FAKETIME_TIMESTAMP_FILE": self.clock,
                                      "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
 
     def use(self, servers):
