@@ -298,6 +298,22 @@ log_statements() {
   [[ $(dex-lock doctor) == *"waiters use LISTEN"* ]]
 }
 
+# Each waiter must refresh its ticket within six seconds.
+# bats test_tags=timed
+@test "waiters keep their places when their writes lose a race after a short stall" {
+  local number
+  start_holder first --fifo --timeout 200 job
+  for number in {1..8}; do
+    on_host "$number" beside "$number" dex-lock run --verbose --fifo --timeout 200 job -- sh -c "echo $number >>order"
+    eventually has_waiters job "$number"
+  done
+  # All refreshes wait for this transaction, and only one of them can succeed afterward.
+  sql -o /dev/null -c BEGIN -c "SELECT FROM dex_lock WHERE key = 'lock/job' FOR UPDATE" -c 'SELECT pg_sleep(2.5)' -c ROLLBACK
+  not wait_for 7 not has_waiters job 8
+  end_holder first
+  check_served_in_order job {1..8}
+}
+
 @test "PgBouncer in transaction mode: holders exclude each other" {
   start_pooler
   check_tokens

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <type_traits>
 #include <utility>
 
@@ -51,6 +52,18 @@ std::optional<std::uint32_t> leaving_position(const Request& request, const Stor
   return own != lock.queue.end()
              ? std::optional(static_cast<std::uint32_t>(own - lock.queue.begin()))
              : std::nullopt;
+}
+
+// A ticket at the head of the queue expires unless it is refreshed, so its waiter must not pause
+// for long. The tickets behind the head need no refresh.
+std::chrono::milliseconds longest_ticket_pause(const StoredLock& lock, const std::string& mailbox) {
+  auto longest = std::chrono::milliseconds::max();
+  for (const QueuedTicket& queued : lock.queue | std::views::take(kQueueHead)) {
+    if (queued.mailbox == mailbox) {
+      longest = std::min(longest, queued.ticket.ttl / 4);
+    }
+  }
+  return longest;
 }
 
 CasCatalog::Use use_of(const Request& request) {
@@ -521,23 +534,24 @@ void CasLock::write(Plan&& plan) {
   place_.client.unchecked_leases += plan.is_unchecked_lease ? 1 : 0;
   place_.client.longest_written_span =
       std::max(place_.client.longest_written_span, plan.effects.asked_span);
-  place_.store.write(std::move(change),
-                     [this, is_for_tickets, began = place_.runtime.steady_now(),
-                      plan = std::move(plan)](const Result<CasWritten>& written) mutable {
-                       if (written) {
-                         place_.client.slowness.on_write(began, place_.runtime.steady_now());
-                       }
-                       if (written && !*written && plan.is_unchecked_lease) {
-                         --place_.client.unchecked_leases;
-                       }
-                       if (is_for_tickets && written && !*written) {
-                         tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
-                         known_.reset();
-                         attempt();
-                       } else if (proceeds(written)) {
-                         on_written(**written, std::move(plan));
-                       }
-                     });
+  place_.store.write(
+      std::move(change), [this, is_for_tickets, began = place_.runtime.steady_now(),
+                          plan = std::move(plan)](const Result<CasWritten>& written) mutable {
+        if (written) {
+          place_.client.slowness.on_write(began, place_.runtime.steady_now());
+        }
+        if (written && !*written && plan.is_unchecked_lease) {
+          --place_.client.unchecked_leases;
+        }
+        if (is_for_tickets && written && !*written) {
+          tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_,
+                                longest_ticket_pause(plan.next, place_.client.mailbox));
+          known_.reset();
+          attempt();
+        } else if (proceeds(written)) {
+          on_written(**written, std::move(plan));
+        }
+      });
 }
 
 void CasLock::on_written(const std::string& version, Plan&& plan) {

@@ -26,11 +26,12 @@ class TicketBackoff {
 
   [[nodiscard]] bool is_paused() const { return is_paused_; }
 
-  // `delay` is how long the attempt took.
-  void on_lost_race(std::chrono::nanoseconds delay) {
+  // `delay` is how long the attempt took. The pause is shorter than `limit`.
+  void on_lost_race(std::chrono::nanoseconds delay, std::chrono::milliseconds limit) {
     losses_ = std::min(losses_ + 1, kDoublingsMax);
     const auto unit = std::chrono::ceil<std::chrono::milliseconds>(2 * delay) + kShortestUnit;
-    const auto longest = std::min<std::chrono::milliseconds>(unit * (1U << losses_), kLongestPause);
+    const auto longest = std::min<std::chrono::milliseconds>(
+        {unit * (1U << losses_), kLongestPause, std::max(limit, kShortestUnit)});
     is_paused_ = true;
     end_.set_after(std::chrono::milliseconds(runtime_.random_number() %
                                              static_cast<std::uint64_t>(longest.count())));
