@@ -25,6 +25,8 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 using Plain = asio::generic::stream_protocol::socket;
 
+constexpr std::chrono::seconds kHandshakeStep{1};
+
 bool is_end(const error_code& ec) {
   return ec == asio::error::eof || ec == asio::error::connection_reset ||
          ec == asio::error::broken_pipe;
@@ -148,20 +150,23 @@ class LineSocket::Impl final : public SocketStream::User {
       end_later(Error{Errc::io, "cannot start TLS: out of memory"});
       return;
     }
-    limit_handshake(kFirstBytesLimit);
+    if (is_adopted_) {
+      limit_handshake({});
+    }
     asio::post(io_, [self = self()] { self->shake_hands(); });
   }
 
-  void limit_handshake(std::chrono::seconds limit) {
-    handshake_limit_.expires_after(limit);
-    handshake_limit_.async_wait([self = self()](const error_code& ec) {
-      if (ec || self->open_ || self->ended_) {
-        return;
-      }
-      if (self->is_adopted_) {
-        self->end(Error{Errc::io, "the TLS handshake timed out"});
-      } else if (const auto handlers = self->handlers_; handlers->on_slow_handshake) {
-        handlers->on_slow_handshake();
+  // The time is counted in steps, so a stall of the server counts as only one of them. The client's
+  // bytes may have been waiting in the socket all that time.
+  void limit_handshake(std::chrono::seconds waited) {
+    if (waited >= (has_begun_handshake_ ? kHandshakeLimit : kFirstBytesLimit)) {
+      end(Error{Errc::io, "the TLS handshake timed out"});
+      return;
+    }
+    handshake_limit_.expires_after(kHandshakeStep);
+    handshake_limit_.async_wait([self = self(), waited](const error_code& ec) {
+      if (!ec && !self->open_ && !self->ended_) {
+        self->limit_handshake(waited + kHandshakeStep);
       }
     });
   }
@@ -224,9 +229,7 @@ class LineSocket::Impl final : public SocketStream::User {
     if (open_) {
       take_text();
     } else {
-      if (is_adopted_ && !std::exchange(has_begun_handshake_, true)) {
-        limit_handshake(kHandshakeLimit);
-      }
+      has_begun_handshake_ = true;
       shake_hands();
     }
   }

@@ -49,8 +49,6 @@ class LineSocket {
     std::function<void()> on_sent;
     // no text: the peer closed the connection.
     std::function<void(const std::optional<Error>&)> on_end;
-    // A client's TLS handshake has taken kFirstBytesLimit. The connection stays open.
-    std::function<void()> on_slow_handshake = {};
     std::function<void()> on_stalled = {};  // See TcpConnector.
   };
 

@@ -147,7 +147,31 @@ port = socket.create_server(("127.0.0.1", 0)); print(port.getsockname()[1]); tim
   printf '%s\n' "tls_certificate $PLACE/client.pem" "tls_key $PLACE/client.key" \
     "tls_authority $PLACE/ca.pem" >"$DEXLOCK_CONF/options"
   run -124 dex-lock run --try job -- true
-  [[ $output == *"the TLS handshake timed out"* ]]
+  [[ $output == *"received no response from a lock server"* ]]
+}
+
+# The stall is longer than the server's limit for a client's first bytes, and shorter than the 15 seconds of --try.
+# bats test_tags=timed
+@test "TLS handshakes survive a server that stalls for eleven seconds" {
+  local port
+  authority ca
+  certificate server ca IP:127.0.0.1
+  certificate client ca DNS:client
+  port=$(free_port)
+  serve a --listen "tls://127.0.0.1:$port" --tls-certificate "$PLACE/server.pem" \
+    --tls-key "$PLACE/server.key" --tls-authority "$PLACE/ca.pem"
+  configured "tls://127.0.0.1:$port"
+  shown client
+  exec 5<>"/dev/tcp/127.0.0.1/$port"
+  dex-lock run job -- true # The server has now accepted the earlier connection too.
+  kill -STOP "${PID[a]}"
+  eventually is_stopped "${PID[a]}"
+  printf '\x16' >&5
+  beside job dex-lock run --try job -- true
+  sleep 11
+  kill -CONT "${PID[a]}"
+  [ "$(status_of job)" -eq 0 ]
+  run -1 grep 'handshake timed out' a.err
 }
 
 @test "who watches a lock hears of each change that concerns it, and of nothing once it has ended that" {

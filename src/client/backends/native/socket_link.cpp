@@ -86,16 +86,7 @@ class SocketLink final : public ConversationLink {
                    address_.shown + ": closed the connection" +
                        (may_need_tls ? "; if the server uses TLS, change tcp:// to tls://" : "")}));
              },
-         .on_slow_handshake = [this] { on_slow_handshake(); },
          .on_stalled = handlers_.on_stalled});
-  }
-
-  void on_slow_handshake() {
-    if (handlers_.on_silent) {
-      handlers_.on_silent(
-          {Errc::io,
-           address_.shown + ": the TLS handshake timed out; check the server and the network"});
-    }
   }
 
   void on_line(std::string_view line) {
