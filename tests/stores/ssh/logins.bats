@@ -19,6 +19,22 @@ teardown() {
   [[ $output == *"no handshake from a lock server within 2 s (its last output was 'Welcome to [1mfish'); check where"* ]]
 }
 
+# The second job adds its login within 8 seconds, and gives up after 15.
+# bats test_tags=timed
+@test "a job that gives up says how long it waited for other logins" {
+  local first
+  init-lock x
+  export DEXLOCK_STATE=$BATS_TEST_TMPDIR/new
+  sshd_pause 1
+  dex-lock run x -- true 2>/dev/null 3>&- &
+  first=$!
+  wait_for 60 grep -rqs '^pending ' "$DEXLOCK_STATE"
+  run -124 within 60 dex-lock run --try y -- true
+  sshd_resume 1
+  wait "$first"
+  [[ $output == *"this login first waited "*" s for other logins of this user"* ]]
+}
+
 @test "a login that refuses: its reason is shown, on whatever stream it comes" {
   local stream
   for stream in 1 2; do

@@ -553,6 +553,16 @@ std::string explain_login_wait(const SshTarget& target) {
       fill_in("`{by_hand} true`", target));
 }
 
+std::string explain_login_delay(std::chrono::seconds delay) {
+  constexpr std::chrono::seconds kNoticeable{3};
+  return delay < kNoticeable
+             ? ""
+             : fmt::format(
+                   "; this login first waited {} s for other logins of this user, so allow more "
+                   "time if many jobs start together",
+                   delay.count());
+}
+
 std::string explain_silence(const SshTarget& target, std::string_view printed,
                             std::string_view error_text) {
   const std::string words = last_words(printed, error_text);

@@ -103,6 +103,8 @@ enum class LoginRefusal { none, handshake, credentials };
 
 // Returns what to add to a message about a silent server if the login has not been started yet.
 [[nodiscard]] std::string explain_login_wait(const SshTarget& target);
+// Returns what to add to that message if the login has started late.
+[[nodiscard]] std::string explain_login_delay(std::chrono::seconds delay);
 
 // What to add to a message that says that nothing has greeted yet: what came instead, and where to
 // look. `error_text`: of ssh, raw.

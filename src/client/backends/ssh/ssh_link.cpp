@@ -192,7 +192,8 @@ class SshLink final : public ConversationLink {
     if (process() == nullptr) {
       return race_ ? explain_login_wait(options_.target) : "";
     }
-    return explain_silence(options_.target, finder_->last_noise(), process()->error_text());
+    return explain_silence(options_.target, finder_->last_noise(), process()->error_text()) +
+           explain_login_delay(race_->leader().delay());
   }
 
   void keep() override {

@@ -56,6 +56,7 @@ std::chrono::seconds SshLogin::age() const {
 }
 
 void SshLogin::start(Route route, std::vector<std::string> options) {
+  requested_ = boot_time();
   route_ = route;
   options_ = std::move(options);
   if (route == Route::usual && context_.shared) {
@@ -182,6 +183,7 @@ void SshLogin::run(const std::vector<std::string>& command) {
     return;
   }
   process_ = std::move(*started);
+  delay_ = std::chrono::floor<std::chrono::seconds>(boot_time() - requested_);
   process_->write(context_.payload());
   handlers_.on_started();
 }

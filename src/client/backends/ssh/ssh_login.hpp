@@ -87,6 +87,8 @@ class SshLogin {
   [[nodiscard]] const std::string& socket() const { return socket_; }
   // Returns the age of the login, which is older than this attempt if it is shared.
   [[nodiscard]] std::chrono::seconds age() const;
+  // Returns how long the attempt waited for its turn before its current process started.
+  [[nodiscard]] std::chrono::seconds delay() const { return delay_; }
   // Returns true if ssh would wait for minutes before it noticed that the server is gone.
   [[nodiscard]] bool has_long_limits() const { return limit_ > context_.usual_limit; }
 
@@ -121,6 +123,8 @@ class SshLogin {
   bool is_logging_in_ = false;
   bool has_output_ = false;
   bool is_unrecorded_ = false;  // The ledger has no file for the report.
+  std::chrono::nanoseconds requested_{};
+  std::chrono::seconds delay_{};
   std::chrono::nanoseconds began_{};
   std::chrono::seconds limit_{};
   std::chrono::milliseconds poll_period_{};
