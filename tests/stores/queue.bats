@@ -36,6 +36,21 @@ load store.bash
   ends_with 0 later
 }
 
+# bats test_tags=native,postgresql
+@test "reports show an expired offer as a free lock, and not as a crash" {
+  needs queue
+  start_holder first --fifo job
+  for _ in 1 2; do run -1 on_host loop get-lock --owner loop job 12 0 3; done
+  has_waiters job 1
+  end_holder first
+  is_free() { dex-lock list --patience 60 | grep '^job  *free'; }
+  eventually is_free
+  run -0 --separate-stderr dex-lock history --patience 60 job
+  [[ $output == *ended* && $output != *crashed* ]]
+  run dex-lock show --patience 60 job
+  [[ $output != *lapsed* && $output != *crashed* ]]
+}
+
 # A reply lists the first eight waiters, and treats those behind them differently.
 @test "runs that are interrupted or killed do not keep the others waiting" {
   start_holder first job

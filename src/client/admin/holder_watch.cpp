@@ -6,8 +6,10 @@
 #include "client/admin/package_locks.hpp"
 #include "client/ops/record_description.hpp"
 #include "protocol/lease/beat_number.hpp"
+#include "protocol/record/handover_boots.hpp"
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/session/lock_view.hpp"
 
 namespace dexlock {
 namespace {
@@ -58,6 +60,18 @@ Observer observe_holder(const Holder& holder, const std::vector<ShownState>& sho
     }
   }
   return observer;
+}
+
+// A majority must list the handover without a heartbeat, and must not have lost one.
+bool is_unclaimed_offer(FencingToken token, const std::vector<ShownState>& shown,
+                        std::size_t servers) {
+  const auto witnesses = std::ranges::count_if(shown, [&](const ShownState& one) {
+    const Record& record = record_of(one.state);
+    const Holder* holder = record.find(token);
+    return holder != nullptr && holder->ticket && keeps_heartbeats(record, token, servers) &&
+           names_handover_boot(*holder, one.state.boot) && !one.state.beats.contains(token);
+  });
+  return static_cast<std::size_t>(witnesses) >= majority(servers);
 }
 
 bool has_recent_local_beat(const HolderStatus& holder) {
@@ -141,6 +155,7 @@ void HolderWatch::observe(LockStatus& lock, const std::vector<ShownState>& shown
       pulse.silent_since.reset();  // The servers have restarted, and forgotten the heartbeats.
     }
     pulse.beat = std::max(pulse.beat, sight.heartbeat);
+    pulse.is_offer = is_unclaimed_offer(FencingToken{sight.token}, shown, queries_.size());
   }
   watched.read_at = now;
 }
@@ -201,6 +216,10 @@ void HolderWatch::judge(std::span<LockStatus> locks, LockFactsByName& facts, boo
         holder.unchanged = life.silence = std::max(life.silence, holder.unchanged);
       }
     }
+    // No work has begun under such a handover, so the reports must not show a crash.
+    std::erase_if(lock.holders, [&](const HolderStatus& holder) {
+      return holder.lapsed && held_[lock.name].pulses[holder.token].is_offer;
+    });
   }
 }
 

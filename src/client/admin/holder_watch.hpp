@@ -32,7 +32,7 @@ class HolderWatch {
   // Compares the holders with earlier readings, and sets their `unchanged` and `lapsed`.
   void observe(LockStatus& lock, const std::vector<ShownState>& shown);
   // Completes observe() with the servers' reports, and stores each holder's life in `facts`.
-  // Without `asks_about_all`, it asks only about scheduled jobs.
+  // Without `asks_about_all`, it asks only about scheduled jobs. It omits expired offers.
   void judge(std::span<LockStatus> locks, LockFactsByName& facts, bool asks_about_all);
 
  private:
@@ -41,6 +41,7 @@ class HolderWatch {
     std::optional<std::uint32_t> beat{};
     std::optional<Nanoseconds> renewed_after{};
     std::optional<Nanoseconds> silent_since{};
+    bool is_offer = false;  // The lock was handed to this client, which has not claimed it.
   };
   struct Watched {
     SeenLock seen{};

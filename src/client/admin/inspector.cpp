@@ -256,11 +256,18 @@ class ClusterInspector final : public JobInspector {
       all.push_back(one);
     }
     sight.lock = note_lock(name, all);
+    const std::vector<HolderStatus> listed = sight.lock.holders;  // This includes expired offers.
+    const auto is_listed = [](const auto& holders, const HolderStatus& one) {
+      return std::ranges::count(holders, one.token, &HolderStatus::token) > 0;
+    };
     holders_.judge(std::span(&sight.lock, 1), facts_, uses_server_clocks_);
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       LockOnServer on_server;
       if (shown.contains(server)) {
         on_server.lock = lock_status(name, {shown[server]});
+        std::erase_if(on_server.lock->holders, [&](const HolderStatus& copy) {
+          return is_listed(listed, copy) && !is_listed(sight.lock.holders, copy);
+        });
         // One server cannot show whether a holder has lapsed.
         for (HolderStatus& copy : on_server.lock->holders) {
           const auto holder =
