@@ -256,6 +256,8 @@ simulator_test(bursts run --bursts --seed 1 --count 12)
 foreach(store 3 etcd postgresql kubernetes s3)
   simulator_test(dead_waiters_${store} run --dead-waiters --servers ${store} --seed 1 --count 24)
 endforeach()
+# A reader with --waiting-max finds 23 hung readers that were handed the lock.
+simulator_test(dead_waiters_readers run --dead-waiters --seed 184876333517 --count 1)
 # The survivor evicts a dead successor just before it may pass the other dead waiters.
 simulator_test(dead_waiters_eviction run --dead-waiters --servers s3 --seed 46316192219 --count 1)
 # Waiters behind a silent one neither disturb its proposal, nor leave a fast ballot undecided.

@@ -126,6 +126,10 @@ bool QueueStall::is_silent() const {
   return since_ && (has_dead_waiter_ || !ahead_.empty()) && refreshed_.empty();
 }
 
+bool QueueStall::has_only_hidden_waiters(const Contender& contender) const {
+  return since_ && ahead_.empty() && contender.rank() > 0;
+}
+
 std::optional<Nanoseconds> QueueStall::time_left(Instant now) const {
   if (!since_ || ahead_.empty() || in_use_at_ == now) {
     return std::nullopt;

@@ -32,6 +32,8 @@ class QueueStall {
 
   // Returns true if no waiter ahead has been seen alive within its claim time.
   [[nodiscard]] bool is_silent() const;
+  // Returns true if the tickets of unclaimed handovers fill the replies, and hide all others ahead.
+  [[nodiscard]] bool has_only_hidden_waiters(const Contender& contender) const;
   // Returns true if the waiters ahead have ever left an available lock unused for a claim time.
   [[nodiscard]] bool suspects_dead_waiters() const { return has_dead_waiter_ || has_stalled_; }
   [[nodiscard]] std::optional<Instant> since() const { return since_; }

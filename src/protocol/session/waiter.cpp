@@ -45,8 +45,8 @@ bool Waiter::seems_over_limit(const Contender& contender) const {
   }
   // Dead tickets on an unused lock would otherwise turn every such client away indefinitely.
   const Record& record = contender.view().record();
-  return !stall_.is_silent() || contender.is_blocked_by(record) ||
-         record.gate.state != GateState::open;
+  const bool is_silent = stall_.is_silent() || stall_.has_only_hidden_waiters(contender);
+  return !is_silent || contender.is_blocked_by(record) || record.gate.state != GateState::open;
 }
 
 bool Waiter::is_queue_full(const Contender& contender) const {
