@@ -42,7 +42,7 @@ END
 for _ in range(2):
     assert (client.read_value("job"), client.last_job("job"), client.list_reservations("job")) == (None, None, [])
 assert "no group yet" in subprocess.check_output(["dex-lock", "status", "--patience", "120"], text=True)
-subprocess.check_call(["dex-lock", "value", "--set", "first", "job"])
+subprocess.check_call(["dex-lock", "run", "job", "--", "dex-lock", "value", "--set", "first", "job"])
 assert client.read_value("job").text == "first"
 END
 }
