@@ -17,8 +17,8 @@ void read_part(const std::string& name, TimeLimit limit, Executor executor,
                std::function<Result<Part>(const Record&)> part, const Client& client) {
   auto report = through<Part>(std::move(executor), std::move(done));
   const auto parsed = LockName::parse(name);
-  const auto source = parsed ? shared_source(&name, client, EngineUse::inspection)
-                             : std::unexpected(parsed.error());
+  const auto source =
+      parsed ? shared_source(&name, client, EngineUse::reading) : std::unexpected(parsed.error());
   if (!source) {
     report(std::unexpected(source.error()));
     return;

@@ -81,7 +81,7 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
 // Uses the connections of the process if it has any.
 Result<Record> read_record(const std::string& name, milliseconds limit, const Client& client) {
   TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/true));
-  if (const auto shared = SharedEngine::for_inspection(context, false);
+  if (const auto shared = SharedEngine::for_use(EngineUse::reading, context, false);
       shared && !shared->in_callback()) {
     if (auto record = read_over(shared, name, limit)) {
       return std::move(*record);

@@ -88,7 +88,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
  private:
   void check_handshakes() {
     if (!renew_old_handshakes() && has_never_formed(cluster(), name()) &&
-        !cluster().servers().remembered_group() && !cluster().servers().assembly().half_entered()) {
+        !cluster().servers().remembered_group()) {
       lock_.emplace();
       end_step();
     }

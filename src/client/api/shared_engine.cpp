@@ -1,5 +1,6 @@
 #include "client/api/shared_engine.hpp"
 
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <cstdlib>
@@ -84,15 +85,18 @@ class DestinationVariables {
 };
 
 struct SharedEngine::Core {
-  Core(const ClientContext& context, bool only_reads)
-      : variables(context.config),
-        engine(runtime, context,
-               only_reads ? EngineOptions{.forms_group = false, .retires_servers = false}
-                          : usual_options()) {
+  Core(const ClientContext& context, EngineUse use)
+      : variables(context.config), engine(runtime, context, options_for(use)) {
     runtime.start_file_thread();
   }
 
-  EngineOptions usual_options() {
+  EngineOptions options_for(EngineUse use) {
+    if (use == EngineUse::inspection) {
+      return {.forms_group = false, .retires_servers = false};
+    }
+    if (use == EngineUse::reading) {
+      return {.forms_group = false, .complete_change = start_change_completion};
+    }
     return {.complete_change = start_change_completion,
             .on_warning = warn_once,
             .on_pending_releases = [this](PendingReleases::State state) { keep_running(state); },
@@ -139,31 +143,33 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
           }};
 }
 
-std::shared_ptr<SharedEngine> SharedEngine::for_inspection(
-    const ClientContext& context, bool starts, const std::shared_ptr<const void>& owner) {
-  const auto usual = find_or_start(context, starts, owner);
-  if (!usual) {
-    return nullptr;
-  }
-  {
+std::shared_ptr<SharedEngine> SharedEngine::for_use(EngineUse use, const ClientContext& context,
+                                                    bool starts,
+                                                    const std::shared_ptr<const void>& owner) {
+  const auto usual = use == EngineUse::any ? nullptr : find_or_start(context, starts, owner);
+  if (usual) {
     std::shared_ptr<SharedEngine> failed;  // The last reference must be dropped without the mutex.
     const MutexLock lock(of_this_process<SharedEngines>().mutex);
     if (!usual->is_used_) {
-      if (!usual->reader_ || usual->reader_->engine().has_failed()) {
-        failed = std::move(usual->reader_);
-        usual->reader_.reset(new SharedEngine(context, /*only_reads=*/true));
+      std::shared_ptr<SharedEngine>& reader = usual->readers_[use];
+      if (!reader || reader->engine().has_failed()) {
+        failed = std::move(reader);
+        reader.reset(new SharedEngine(context, use));
       }
-      return usual->reader_;
+      // Concurrent reads find this reader only as long as the usual engine exists.
+      return {
+          std::make_shared<std::array<std::shared_ptr<SharedEngine>, 2>>(std::array{usual, reader}),
+          reader.get()};
     }
   }
-  return of(context, true, owner);
+  return of(context, starts, owner);
 }
 
 void SharedEngine::mark_used() {
   if (!is_used_.exchange(true)) {
-    std::shared_ptr<SharedEngine> reader;  // The last reference must be dropped without the mutex.
+    decltype(readers_) readers;  // The last references must be dropped without the mutex.
     const MutexLock lock(of_this_process<SharedEngines>().mutex);
-    reader = std::move(reader_);
+    readers.swap(readers_);
   }
 }
 
@@ -200,14 +206,14 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(
   if (!starts) {
     return nullptr;
   }
-  std::shared_ptr<SharedEngine> made(new SharedEngine(context, /*only_reads=*/false));
+  std::shared_ptr<SharedEngine> made(new SharedEngine(context, EngineUse::any));
   made->core_->handle = made;
   engines.all.push_back(made);
   return made;
 }
 
-SharedEngine::SharedEngine(const ClientContext& context, bool only_reads)
-    : core_(std::make_shared<Core>(context, only_reads)),
+SharedEngine::SharedEngine(const ClientContext& context, EngineUse use)
+    : core_(std::make_shared<Core>(context, use)),
       thread_(start_quiet_thread([core = core_]() mutable {
         of_this_process<RunningLoops>().begin();
         core->lending.run();

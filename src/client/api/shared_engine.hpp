@@ -7,12 +7,17 @@
 
 #include <atomic>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <thread>
 
 #include "client/engine/engine_handle.hpp"
 
 namespace dexlock {
+
+// Neither reading nor inspection forms a group. Reading still finishes an interrupted change of
+// servers, because it needs a majority to return a value.
+enum class EngineUse { any, reading, inspection };
 
 class SharedEngine final : public EngineHandle {
  public:
@@ -23,10 +28,11 @@ class SharedEngine final : public EngineHandle {
   [[nodiscard]] static std::shared_ptr<SharedEngine> of(
       const ClientContext& context, bool starts = true,
       const std::shared_ptr<const void>& owner = {});
-  // Returns the result of of() if that engine is already in use. Otherwise it returns an engine
-  // that neither forms a group nor retires a server. It lasts until the other one is used or ends.
-  [[nodiscard]] static std::shared_ptr<SharedEngine> for_inspection(
-      const ClientContext& context, bool starts, const std::shared_ptr<const void>& owner = {});
+  // Returns the result of of() for `any` use, or if that engine is already in use. Otherwise it
+  // returns an engine that is limited to `use`, and that lasts until the other one is used or ends.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> for_use(
+      EngineUse use, const ClientContext& context, bool starts,
+      const std::shared_ptr<const void>& owner = {});
   // Keeps the engine for this configuration running, and connects it if `opens` is set. The result
   // does not count as a user, so a blocking call can still run the loop. Throws like of().
   [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context, bool opens);
@@ -46,7 +52,7 @@ class SharedEngine final : public EngineHandle {
 
  private:
   struct Core;
-  SharedEngine(const ClientContext& context, bool only_reads);
+  SharedEngine(const ClientContext& context, EngineUse use);
   static std::shared_ptr<SharedEngine> find_or_start(const ClientContext& context, bool starts,
                                                      const std::shared_ptr<const void>& owner = {});
   void mark_used();
@@ -54,7 +60,7 @@ class SharedEngine final : public EngineHandle {
   std::shared_ptr<Core> core_;  // The thread owns it too.
   std::thread thread_;
   std::shared_ptr<const void> matched_owner_;  // The mutex of the list of engines guards this.
-  std::shared_ptr<SharedEngine> reader_;       // It guards this too. See for_inspection().
+  std::map<EngineUse, std::shared_ptr<SharedEngine>> readers_;  // It guards these too.
   std::atomic<bool> is_used_ = false;
 };
 

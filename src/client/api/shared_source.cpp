@@ -142,10 +142,7 @@ Result<LeaseSource> shared_source(const std::string* name, const Client& client,
   }
   TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
-    return LeaseSource{use == EngineUse::inspection
-                           ? SharedEngine::for_inspection(context->client, true, context)
-                           : SharedEngine::of(context->client, true, context),
-                       context};
+    return LeaseSource{SharedEngine::for_use(use, context->client, true, context), context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
     return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
   }

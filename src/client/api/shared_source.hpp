@@ -9,10 +9,9 @@
 
 #include "client/api/default_client.hpp"
 #include "client/api/lease_source.hpp"
+#include "client/api/shared_engine.hpp"
 
 namespace dexlock {
-
-enum class EngineUse { any, inspection };  // See SharedEngine::for_inspection().
 
 // Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
 [[nodiscard]] Result<LeaseSource> shared_source(const std::string* name,

@@ -150,6 +150,7 @@ std::string explain_replaced_store(const Cluster& cluster) {
 bool has_never_formed(const Cluster& cluster, const std::string& name) {
   return cluster.discovery().settled() && !cluster.group() &&
          cluster.servers().assembly().fatal_problem() == nullptr &&
+         !cluster.servers().assembly().half_entered() &&
          server_problems(cluster, name, nullptr).down == 0;
 }
 

@@ -73,6 +73,23 @@ with contextlib.suppress(dexlock.Error):
   diff <(echo "$before") <(memberships a b c copy && locks)
 }
 
+@test "a read during an interrupted change of servers never reports a stored value as missing" {
+  up a b
+  listed conf a
+  dex-lock run job -- dex-lock value job --set kept
+  delaying slow a enter
+  listed new b
+  export DEXLOCK_CONF=$PLACE/new
+  beside change dex-lock reconfigure --yes --from "$(address slow)"
+  eventually test -e slow.sock.delayed
+  kill -KILL "${PID[change]}"
+  lost slow
+  ln -sf a.sock slow.sock
+  run -75 dex-lock value job
+  run -0 env PYTHONPATH="$BATS_TEST_DIRNAME/../../../bindings/python" python3 -B -c 'import dexlock; print(dexlock.read_value("job").text)'
+  [ "$output" = kept ]
+}
+
 @test "looking does not finish an interrupted change of servers" {
   up a b
   listed conf a
