@@ -36,7 +36,7 @@ locks_of_fifth_release_are_complete() { # LAST-OF-BACKUP SECOND-OF-CRASHED
   dex-lock failover status web | grep -q '^web *running, maintenance *web1 .* 2026-12-30'
 }
 
-# Checks the locks in the samples that version 0.6.0 has written.
+# Checks the locks in the samples that versions 0.6.0 and 0.8.0 have written.
 locks_of_sixth_release_are_complete() { # LAST-TOKEN
   dex-lock list | grep -Eq '^held +(held|lapsed) +1 .*root@web1'
   [ "$(dex-lock value import)" = offset-1000 ]

@@ -267,6 +267,13 @@ local_server() {
   [ "$(<s1/.dex-lock/format)" = 'dex-lock files-mutex 1' ]
 }
 
+@test "plain files of version 0.8.0 with the ticket of a killed waiter" {
+  local_server
+  released files-3-tickets s1/.dex-lock
+  locks_of_sixth_release_are_complete 3
+  [ "$(released_token wanted)" = 2 ]
+}
+
 # The installation's own directory has an empty store that is marked as moved. The files of "nightly" are at version 2,000,000,001.
 @test "plain files of version 0.6.0 next to an installation, with a version above two billion" {
   local_server
@@ -340,6 +347,17 @@ restore_table() { # SAMPLE SYSTEM-IDENTIFIER
   [ "$(released_token unused)" -gt $((2 ** 40 + 5)) ]
   run dex-lock doctor --clock-time 0
   [[ $output == *'failover is declared lossless'* ]]
+}
+
+# "nightly" was registered before the upgrade and "user:7" after it. "pruned" had reached token 3.
+@test "an upgraded table of version 0.8.0" {
+  restore_table postgresql-3.sql 7726759927428737025
+  configured "$URL"
+  locks_of_sixth_release_are_complete 3
+  [ "$(released_token pruned)" -gt 3 ]
+  postgresql sql "$SERVER" -c "DELETE FROM dex_lock WHERE key = 'lock/held'"
+  run -1 get-lock --owner other held # The registry still protects the holder of a deleted row.
+  [ "$(released_token user:7)" = 3 ]
 }
 
 @test "the Leases of a Kubernetes namespace" {
