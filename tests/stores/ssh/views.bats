@@ -11,10 +11,12 @@ setup() {
   TOP=$BATS_TEST_DIRNAME/../../..
   export PYTHONPATH=$TOP/bindings/python PYTHONDONTWRITEBYTECODE=1 TERM=xterm NO_COLOR=1
   write_script work <<<'[ ! -e hang ] || { echo started; exec sleep 1d; }'
-  JOB=(dex-lock run --no-cgroup --schedule @daily --timeout 8 job -- work)
+  # The job was last due about 12 hours ago, so no due time passes during a test, and no miss is recent enough for a warning.
+  local schedule="0 $((($(date +%-H) + 12) % 24)) * * *"
+  JOB=(dex-lock run --no-cgroup --schedule "$schedule" --timeout 8 job -- work)
   init-lock
   # The job has been late since this run.
-  on_host web "$TOP/tests/lib/fake-time" -f -3d dex-lock run --schedule @daily --timeout 10m job -- work
+  on_host web "$TOP/tests/lib/fake-time" -f -3d dex-lock run --schedule "$schedule" --timeout 10m job -- work
   export DEXLOCK_KEEPER_IDLE=30
 }
 
