@@ -417,10 +417,25 @@ name_group() {
   get
 }
 
+@test "a comment in another encoding than that of the locale is skipped, or refused with the cause" {
+  local locale_and_text
+  for locale_and_text in 'C B\303\274ro' 'C.UTF-8 B\374ro'; do
+    printf '# %b\ns1 s2\n' "${locale_and_text#* }" >"$CLIENT/conf/gateways"
+    for CLIENT_SHELL in "${SHELLS[@]}"; do
+      LC_ALL=${locale_and_text% *} run get
+      if [ "$CLIENT_SHELL" = yash ]; then
+        [[ $status == 78 && $output == *'conf/gateways has characters that yash cannot read'* ]]
+      else
+        [[ $status == 0 && $output == 1 ]]
+      fi
+    done
+  done
+}
+
 @test "a group ID is read as people save it, and the variable comes first" {
   name_group
   printf '\357\273\277# Production\r\n "%s" \r\n' "${group^^}" >"$CLIENT/conf/group"
-  for CLIENT_SHELL in "${SHELLS[@]}"; do get; done
+  for CLIENT_SHELL in "${SHELLS[@]}"; do LC_ALL=C.UTF-8 get; done
   CLIENT_SHELL="sh"
   DEXLOCK_GROUP=abc run -78 get y
   [[ $output == *'DEXLOCK_GROUP names group abc'* ]]
