@@ -300,6 +300,7 @@ denied_more_than() {
   make_certificates
   echo "web1 web/" >permissions
   start_tls --permissions permissions
+  init-lock # Without a group, the agent would know that there is no value, and would send no request.
   mkfifo requests
   beside agent sh -c 'exec dex-lock agent <requests'
   exec {to}<>requests
