@@ -62,9 +62,9 @@ std::string budget_text(const LoginBudget& budget) {
          << refusal.charge.count() << ' ' << refusal.at.count() << ' ' << refusal.at.count() << ' '
          << std::quoted(refusal.error_text) << '\n';
   }
-  // Versions up to 0.7.0 read this line as an expired refusal of credentials that no caller has.
-  if (budget.is_working) {
-    text << "accepted - 0 0 0 0 " << std::quoted(budget.accepted_credentials) << '\n';
+  // Versions up to 0.7.0 read these lines as refusals of credentials that no caller has.
+  for (const auto& [credentials, at] : budget.accepted_at) {
+    text << "accepted - 0 0 0 " << at.count() << ' ' << std::quoted(credentials) << '\n';
   }
   return text.str();
 }
@@ -102,7 +102,8 @@ LoginBudget parse_budget(const std::string& text, LoginTime now) {
                              word()};
     }
     if (kind == "accepted") {
-      budget.accepted_credentials = budget.refused.extract(key).mapped().error_text;
+      const LoginBudget::Refusal line = budget.refused.extract(key).mapped();
+      budget.accepted_at[line.error_text] = line.at;
     }
   }
   return fields ? budget : LoginBudget{};

@@ -14,7 +14,7 @@ constexpr LoginTime kConnectionCharge = 1s;
 constexpr LoginTime kToleratedDebt = 15s;
 constexpr std::int64_t kMaxStartups = 10;
 
-// A refusal is forgotten after this time, and so is an overdue login, whose process may be stopped.
+// A result is forgotten after this time, and so is an overdue login, whose process may be stopped.
 constexpr LoginTime kLoginMemory = 60s;
 // A server that resumes within this time charges nothing for a login that was added.
 constexpr LoginTime kAddedLoginLimit = 2min;
@@ -54,10 +54,11 @@ bool has_login_turn(const LoginBudget& budget, const PendingLogin& login,
     return false;
   }
   // Each server seems to be needed while a caller connects to all of them.
-  if (caller.need == LoginCaller::Need::needed && budget.is_working &&
-      budget.accepted_credentials == login.credentials &&
+  if (const auto success = budget.accepted_at.find(login.credentials);
+      caller.need == LoginCaller::Need::needed && budget.is_working &&
+      success != budget.accepted_at.end() &&
       caller.waited >=
-          std::max(now - budget.last_end, std::min<LoginTime>(1s, caller.time_left / 4)) &&
+          std::max(now - success->second, std::min<LoginTime>(1s, caller.time_left / 4)) &&
       !budget.refused.contains(login.credentials)) {
     return pending < kMaxStartups;
   }
@@ -107,6 +108,7 @@ LoginDecision LoginBudget::request(const std::string& id, PendingLogin login,
   // If a higher debt is real, the host is already banned, and further attempts cost nothing.
   paid_at = std::min(paid_at, now + kToleratedDebt);
   std::erase_if(refused, [now](const auto& old) { return old.second.at + kLoginMemory <= now; });
+  std::erase_if(accepted_at, [now](const auto& old) { return old.second + kLoginMemory <= now; });
   std::erase_if(pending, [now](const auto& old) {
     return old.second.began + old.second.limit + kLoginMemory <= now;
   });
@@ -153,7 +155,7 @@ void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime 
   if (outcome == accepted) {
     usual = is_hanging ? usual : at - login.began;
     limit = std::min<LoginTime>(3 * (at - login.began), 60s);
-    accepted_credentials = login.credentials;
+    accepted_at[login.credentials] = at;
     refused.erase(login.credentials);
     // The logins that this one was meant to replace are dead, and their ends will say nothing.
     std::erase_if(pending, [](const auto& other) { return other.second.is_other_address; });

@@ -86,8 +86,8 @@ struct LoginBudget {
   LoginTime last_end{};        // The latest login ended then, or began if it had no answer.
   LoginTime usual{};           // A successful login takes this long.
   std::map<std::string, PendingLogin> pending{};
-  std::map<std::string, Refusal> refused{};  // The keys are credentials.
-  std::string accepted_credentials{};        // The latest successful login used these.
+  std::map<std::string, Refusal> refused{};        // The keys are credentials.
+  std::map<std::string, LoginTime> accepted_at{};  // These credentials last succeeded then.
 };
 
 }  // namespace dexlock

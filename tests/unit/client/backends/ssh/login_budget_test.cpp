@@ -133,6 +133,19 @@ TEST_F(LoginBudgetTest, ASuccessWithOneKeyDoesNotAdmitTenLoginsWithAnother) {
   EXPECT_EQ(admit(kNeeded, {.credentials = "first"}), 7);
 }
 
+TEST_F(LoginBudgetTest, ASuccessWithOneKeyDoesNotCancelThatOfAnother) {
+  log_in(accepted, {}, {.credentials = "first"});
+  log_in(accepted, {}, {.credentials = "second"});
+  EXPECT_EQ(admit(kNeeded, {.credentials = "first"}), 10);
+}
+
+TEST_F(LoginBudgetTest, ASuccessWithOneKeyDoesNotRenewThatOfAnother) {
+  log_in(accepted, {}, {.credentials = "first"});
+  now += kNeeded.waited + 1s;
+  log_in(accepted, {}, {.credentials = "second"});
+  EXPECT_EQ(admit(kNeeded, {.credentials = "first"}), 3);
+}
+
 TEST_F(LoginBudgetTest, CallersWaitForALoginThatTheyCanShare) {
   log_in(accepted);
   EXPECT_EQ(admit(kNeeded, {.shared_name = "a"}), 1);

@@ -1,5 +1,6 @@
 #include "client/backends/ssh/login_ledger.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -46,9 +47,12 @@ TEST_F(LoginLedgerTest, AnotherProcessWaitsForALoginAndLearnsOfItsRefusal) {
 }
 
 TEST_F(LoginLedgerTest, AnotherProcessKeepsTheCredentialsThatWereAccepted) {
-  LoginLedger(file, {}).record({.credentials = "key"}, kLoggedInReport);
+  LoginLedger(file, {}).record({.credentials = "a"}, kLoggedInReport);
+  LoginLedger(file, {}).record({.credentials = "b"}, kLoggedInReport);
   ASSERT_EQ(ask(first).kind, Kind::proceed);
-  EXPECT_TRUE(read_state_file(file).value_or("").ends_with("\naccepted - 0 0 0 0 \"key\"\n"));
+  EXPECT_THAT(read_state_file(file).value_or(""),
+              ::testing::ContainsRegex("\naccepted - 0 0 0 [1-9][0-9]* \"a\""
+                                       "\naccepted - 0 0 0 [1-9][0-9]* \"b\"\n$"));
 }
 
 TEST_F(LoginLedgerTest, ALoginThatWasKilledCountsAsFailed) {
