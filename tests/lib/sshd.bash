@@ -11,6 +11,8 @@
 #                           silent (KIND silent, the default) or is not even accepted (KIND drop)
 #   sshd_light I            ... and is back, the old sessions too
 #   sshd_pids I...          the living processes of these servers, one a line
+#   sshd_wait_idle I...     waits until these servers have no session. A command returns once a majority has
+#                           replied, so call this before you delete files that a slow server may still write
 #   server_home I           the directory that is $HOME and the working directory of its sessions
 #   server_profile I        stdin becomes what each new session of I runs first, in sh: noise for
 #                           stdout, PATH=..., SHELL=... (the login shell), `exec sleep 1d` (hung after
@@ -141,6 +143,15 @@ write_conf() {
 
 sshd_pids() {
   "$SSHD_FIXTURE" pids "${@/#/"$SSHD_DIR"/}"
+}
+
+sshd_wait_idle() {
+  local server
+  for server; do wait_for "$SSHD_PATIENCE" _sshd_is_idle "$server"; done
+}
+
+_sshd_is_idle() {
+  [ "$(sshd_pids "$1")" = "$(<"$SSHD_DIR/$1/listener")" ]
 }
 
 _sshd() { # VERB I ARGUMENT...

@@ -125,6 +125,7 @@ END
   mkdir -p "$DEXLOCK_STATE/state/groups"
   echo 0309c53f968cc6bcee2eaf01 >"$DEXLOCK_STATE/state/groups/8c7a012c00853c3dea54f8e14f8e7bc1"
   wait_for "$PATIENCE" is_refused nightly 'this host last used .* as group 0309c53f968cc6bcee2eaf01.* empty'
+  sshd_wait_idle 1
   rm -rf "$(server_home 1)/locks"
   released files-1 "$(server_home 1)/locks"
   lists <<'END'

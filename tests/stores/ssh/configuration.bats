@@ -107,6 +107,7 @@ refused() {
 
 @test "a server without a vote is named when it is the one that is missing" {
   init-lock x
+  sshd_wait_idle 1
   rm -rf "$(server_home 1)/locks"
   get-lock x
   release-lock x
@@ -118,6 +119,7 @@ refused() {
 
 @test "all stores gone: nothing is formed anew unless asked for" {
   init-lock x
+  sshd_wait_idle 1 2 3
   for server in 1 2 3; do
     rm -rf "$(server_home "$server")/locks"
   done

@@ -211,6 +211,7 @@ check_next_release() {
   local servers server pid
   SSHD_REMOTE_PATH=suite/dex-lock write_conf "$PLACE/older" s1 s2 s3
   for servers in 1 '1 2' '1 2 3'; do
+    sshd_wait_idle 1 2 3
     for server in 1 2 3; do rm -rf "$(server_home "$server")/suite" "state$server"; done
     # shellcheck disable=SC2086
     unpack full $servers

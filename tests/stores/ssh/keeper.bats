@@ -290,8 +290,10 @@ END
   release-lock x
   rm -rf "$DEXLOCK_STATE"
   for server in 1 2 3; do
+    sshd_stop "$server"
     rm -rf "$(server_home "$server")/locks"
     echo "PATH=$DEXLOCK_BIN:\$PATH" | server_profile "$server"
+    sshd_start "$server"
   done
   init-lock --new-group x
   warm

@@ -151,6 +151,7 @@ late_call_reports_short_pause() {
 @test "a login finishes after its job has exited, and does nothing on the server" {
   needs_linux "process descriptors"
   local before
+  sshd_wait_idle 3
   before=$(logged 'Accepted publickey')
   rm -r "$(server_home 3)/locks"
   with_slow_login dex-lock run x -- true

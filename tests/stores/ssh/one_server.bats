@@ -40,6 +40,7 @@ carries_on() {
 
 @test "a server that is wiped has no vote and is named" {
   get-lock x 30
+  sshd_wait_idle 2
   rm -rf "$(server_home 2)/locks"
   carries_on
   run --separate-stderr init-lock x

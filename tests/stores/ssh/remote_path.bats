@@ -93,6 +93,7 @@ refused() {
   with_path '"locks # the place"' old get-lock x 600 0 15
   run --separate-stderr with_path 'locks # the place' new get-lock x 600 0 15
   refused "'./locks'" "'./locks # the place'" "stop all jobs that use the locks"
+  sshd_wait_idle 1 2 3
   for server in 1 2 3; do
     rm -r "$(server_home "$server")/locks # the place"
   done

@@ -32,6 +32,7 @@ long_name() {
 }
 
 @test "commands that only look make no directory on servers that have none" {
+  sshd_wait_idle 1 2 3
   rm -r "$SSHD_DIR"/[123]/home/locks
   mkdir "$BATS_TEST_TMPDIR/new"
   export DEXLOCK_STATE=$BATS_TEST_TMPDIR/new
@@ -45,6 +46,7 @@ long_name() {
   run ls -d "$SSHD_DIR"/[123]/home/locks
   [ "$status" -ne 0 ]
   get-lock x 600 0 20
+  sshd_wait_idle 1 2
   rm -r "$SSHD_DIR"/[12]/home/locks
   run -1 dex-lock status
   [[ $output == *"2 of 3 lock servers have lost their stores (s1, s2)"* ]]
@@ -54,6 +56,7 @@ long_name() {
 
 @test "stores that are made while a command looks are not taken for lost ones" {
   local home looker
+  sshd_wait_idle 1 2 3
   rm -r "$SSHD_DIR"/[123]/home/locks
   home=$(server_home 3)
   touch "$home/first" # only the first login waits
