@@ -6,7 +6,7 @@ load ../lib/shell_client.bash
 
 # The Python package uses the agent. One agent renews several locks, for longer than their timeout.
 @test "the agent renews its locks" {
-  run -0 within "$PATIENCE" python3 -c '
+  run -0 --separate-stderr within "$PATIENCE" python3 -c '
 import contextlib, subprocess, time
 import dexlock
 
