@@ -83,6 +83,7 @@ class Directory(OnDisk):
 class Native(OnDisk):
     name = backend = "native"
     members = 3
+    try_limit = 15
     lacks = {Need.READ_ONLY_USER: "A native server allows a client either everything or nothing on a lock."}
     revoked_cause = "access|permission|denied"
     user = "client"  # The servers allow the certificate with this name.
