@@ -21,8 +21,8 @@
 namespace dexlock {
 
 struct ReconfigurationProgress {
-  // checking: the locks are being read, and nothing has changed yet. waiting: another client is
-  // copying the locks. copying: this client is copying them. Locks are unavailable in the last two.
+  // checking: the locks are being read, and nothing has changed yet. copying: this client is
+  // copying them, and they are unavailable. waiting: only versions before 0.8.0 report this stage.
   enum class Stage { checking, waiting, copying };
   Stage stage{};
   std::size_t done = 0;   // locks

@@ -81,15 +81,7 @@ std::string plan_text(const ReconfigurationPlan& plan) {
 }
 
 std::string_view activity_of(ReconfigurationProgress::Stage stage) {
-  switch (stage) {
-    case ReconfigurationProgress::Stage::checking:
-      return "checking";
-    case ReconfigurationProgress::Stage::waiting:
-      return "waiting for another client that is copying the locks";
-    case ReconfigurationProgress::Stage::copying:
-      return "copying";
-  }
-  return "";
+  return stage == ReconfigurationProgress::Stage::checking ? "checking" : "copying";
 }
 
 std::string plan_json(const ReconfigurationPlan& plan, const Reconfigured* done) {

@@ -394,13 +394,9 @@ class MemberChange final : public Reconfiguration {
   }
 
   Result<ChangeReport> complete_change(const Group& change, bool decided_here) const {
-    ChangeOptions options{
-        .decided_here = decided_here,
-        .on_copied =
-            [this](std::size_t locks) {
-              report_progress(ChangeStage::copying, locks, plan_.locks);
-            },
-        .on_deferred = [this] { report_progress(ChangeStage::waiting, 0, plan_.locks); }};
+    ChangeOptions options{.decided_here = decided_here, .on_copied = [this](std::size_t locks) {
+                            report_progress(ChangeStage::copying, locks, plan_.locks);
+                          }};
     std::optional<Result<ChangeReport>> result;
     const OperationHandle operation = start_membership_change(
         runtime_, context_.config, change, std::move(options),

@@ -82,7 +82,7 @@ class ChangeAttempt {
         })) {
       queries_.set_limits({.answer = kFilesAnswerLimit, .connect = kConnectLimit});
     }
-    if (options_.decided_here || now() >= defer_until_ || has_begun()) {
+    if (!options_.may_defer || now() >= defer_until_ || has_begun()) {
       admit();
       return;
     }
@@ -95,9 +95,6 @@ class ChangeAttempt {
     if (now() - busy_at >= kBusyPoll + (busy_at - since) / 4 || busy_at - since >= kDeferLimit) {
       std::exchange(done_, nullptr)(std::nullopt);
       return;
-    }
-    if (options_.on_deferred) {
-      options_.on_deferred();
     }
     queries_.wait([this, end = now() + kBusyPoll] { return queries_.has_reached(end); },
                   [this, since, busy_at] {
@@ -518,7 +515,7 @@ class MembershipChange final : public AsyncOperation {
     } else if (attempt_->rival() && !first_error_) {
       first_error_ = result->error();
       next_ = *attempt_->rival();
-      options_ = {};
+      options_ = {.may_defer = options_.may_defer};
       start();
     } else {
       fail_with(result->error());
@@ -552,7 +549,7 @@ OperationHandle start_membership_change(Runtime& runtime, Config config, Group n
 
 OperationHandle start_change_completion(Runtime& runtime, const Config& config, const Group& next,
                                         Runtime::Task done) {
-  return start_membership_change(runtime, config, next, {},
+  return start_membership_change(runtime, config, next, {.may_defer = true},
                                  [done = std::move(done)](const Result<ChangeReport>&) { done(); });
 }
 

@@ -22,12 +22,13 @@ namespace dexlock {
 
 struct ChangeOptions {
   // True for the client that has just decided the change. Locks still work at that point, so it
-  // waits for every new member. Any other client is ending an outage and waits for a majority only,
-  // but leaves the work to a client that is already making progress.
+  // waits for every new member. Any other client is ending an outage and waits for a majority only.
   bool decided_here = false;
-  // These are called often, and must not destroy the operation.
+  // True for a client that leaves the work to another one that is copying the locks. `reconfigure`
+  // never does, because the others may be short-lived clients that all exit before they finish.
+  bool may_defer = false;
+  // This is called often, and must not destroy the operation.
   std::function<void(std::size_t locks)> on_copied = {};
-  std::function<void()> on_deferred = {};
 };
 
 struct ChangeReport {

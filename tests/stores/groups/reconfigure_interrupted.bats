@@ -132,6 +132,23 @@ paused_before_sealing() {
   run -1 get-lock --owner other job 600
 }
 
+# Short-lived clients begin to copy the locks, and exit before they have finished. The stores then look busy all the time.
+@test "reconfigure completes a killed change although other clients keep starting to copy the locks" {
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  for name in b d; do delaying "slow$name" "$name" load; done
+  listed new a slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
+  kill -KILL "${PID[change]}"
+  touch slow{b,d}.sock.resume
+  beside copiers sh -c 'while touch store-b/records store-d/records; do sleep 0.1; done'
+  PATIENCE=120 run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 lock)"* ]]
+  run -1 get-lock --owner other job 600
+}
+
 @test "a lock that is damaged on one server waits for a slow server's copy instead of being frozen" {
   damaged_on_a
   delaying slowc c sealed
