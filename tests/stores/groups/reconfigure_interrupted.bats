@@ -49,6 +49,20 @@ paused_before_sealing() {
   kill -STOP "${PID[paused]}"
 }
 
+# killed_while_copying: a change from a, b and c to a, b and d has lost its client before b and d got the lock job
+killed_while_copying() {
+  local name
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  for name in b d; do delaying "slow$name" "$name" load; done
+  listed new a slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
+  kill -KILL "${PID[change]}"
+  touch slow{b,d}.sock.resume
+}
+
 @test "an abandoned change never begins, even when its client resumes and its servers return" {
   paused_before_sealing
   for name in d e f; do mv "$name.sock" "$name.hidden"; done
@@ -116,33 +130,17 @@ paused_before_sealing() {
   [ ! -s change.err ]
 }
 
-@test "reconfigure completes a killed change and says so, even while health checks write to the stores" {
-  up a b c d
-  listed conf a b c
-  get-lock --owner me job 600
-  for name in b d; do delaying "slow$name" "$name" load; done
-  listed new a slowb slowd
-  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
-  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
-  kill -KILL "${PID[change]}"
-  touch slow{b,d}.sock.resume
+@test "a client completes a killed change, even while health checks write to the stores" {
+  killed_while_copying
   beside probes sh -c 'while sleep 0.2; do for server; do dex-lock health "$server"; done; done' - "$(address b)" "$(address d)"
-  run -0 operator dex-lock reconfigure --yes
-  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 lock)"* ]]
+  dex-lock run --wait 120 other -- true
+  [ "$(epoch new)" = 2 ]
   run -1 get-lock --owner other job 600
 }
 
 # Short-lived clients begin to copy the locks, and exit before they have finished. The stores then look busy all the time.
 @test "reconfigure completes a killed change although other clients keep starting to copy the locks" {
-  up a b c d
-  listed conf a b c
-  get-lock --owner me job 600
-  for name in b d; do delaying "slow$name" "$name" load; done
-  listed new a slowb slowd
-  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
-  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
-  kill -KILL "${PID[change]}"
-  touch slow{b,d}.sock.resume
+  killed_while_copying
   beside copiers sh -c 'while touch store-b/records store-d/records; do sleep 0.1; done'
   PATIENCE=120 run -0 operator dex-lock reconfigure --yes
   [[ $output == *"completed an interrupted change of servers (epoch 2, 1 lock)"* ]]
