@@ -14,12 +14,13 @@ setup() {
   unset "${!TF_@}"
   export CHECKPOINT_DISABLE=1 # This turns off the update check.
   COMMAND=$(recipe_block Terraform 1)
+  # The provisioner ignores SIGINT, as providers do. If it died, Terraform could finish before it noticed its own signal.
   cat >main.tf <<'END'
 resource "terraform_data" "quick" {}
 resource "terraform_data" "slow" {
   depends_on = [terraform_data.quick]
   provisioner "local-exec" {
-    command = "test -e finish || { setsid provider >/dev/null 2>&1 & exec sleep 1d; }"
+    command = "test -e finish || { trap '' INT; setsid provider >/dev/null 2>&1 & exec sleep 1d; }"
   }
 }
 END
