@@ -1,9 +1,12 @@
 #include "sim/judge/checkers.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <string_view>
 #include <tuple>
 
 #include "protocol/record/migration.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock::sim {
 
@@ -30,6 +33,7 @@ void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
     lock_.abandoned.on_request(fast->asker);
   } else if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
     lock_.abandoned.on_ticket(post->ticket);
+    all_.on_ticket(post->ticket);
   } else if (const auto* accept = std::get_if<Accept>(&request); accept != nullptr && is_first) {
     queue.on_proposed(accept->ballot, accept->value, now);
   } else if (const auto* prepare = std::get_if<Prepare>(&request); prepare != nullptr && is_first) {
@@ -264,6 +268,15 @@ Peer Checkers::peer_at(const Where& where) const {
 void Checkers::check_abandoned(Nanoseconds latest) {
   for (auto& [_, one] : locks_) {
     one.abandoned.check(one.newest(), latest, now());
+  }
+}
+
+void Checkers::on_ticket(const Ticket& ticket) {
+  constexpr Nanoseconds kUsualTimeout = std::chrono::seconds(10);
+  constexpr Nanoseconds kLongestTimeout = std::chrono::minutes(10);
+  if (std::string_view(ticket.claim.client.text).contains(kReserveIdMark)) {
+    const Nanoseconds timeout = std::min<Nanoseconds>(ticket.terms.lease, kLongestTimeout);
+    reserve_delay_ = std::max(reserve_delay_, 2 * (timeout - kUsualTimeout));
   }
 }
 

@@ -120,6 +120,11 @@ class Checkers {
   // A group that on_epoch() has not announced has one member.
   [[nodiscard]] Peer peer_at(const Where& where) const;
 
+  void on_ticket(const Ticket& ticket);
+  // A `reserve` raises its timeout after slow replies, and blocks the queue for up to twice that
+  // timeout if it dies. Returns the most that the tickets so far can add to the usual delay.
+  [[nodiscard]] Nanoseconds reserve_delay() const { return reserve_delay_; }
+
   [[nodiscard]] Nanoseconds now() const { return schedule_.now(); }
   // Checks that no lock is still held for a request that was given up by the time `latest`.
   void check_abandoned(Nanoseconds latest);
@@ -133,6 +138,7 @@ class Checkers {
 
  private:
   const Schedule& schedule_;
+  Nanoseconds reserve_delay_{};
   std::map<std::string, LockCheckers> locks_;
   std::map<std::pair<std::string, std::string>, RegisterCheckers> registers_;
   std::map<std::string, std::map<Epoch, std::vector<std::string>>> members_;

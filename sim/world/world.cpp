@@ -177,7 +177,7 @@ RunReport World::run() {
                    .last_draw = sim_.random.next(),
                    .simulated = sim_.now(),
                    .healed_in = sim_.now() - healed_at - rested_,
-                   .bound = progress_bound(),
+                   .bound = progress_bound() + reserve_delay_,
                    .trace = {sim_.log.lines().begin(), sim_.log.lines().end()}};
   report.counts.add(Seen::events, sim_.schedule.done());
   sim_.checkers.summarize(report);
@@ -225,7 +225,9 @@ void World::run_healed_phase() {
   for (const auto& user : users_) {
     user->heal();
   }
-  const Nanoseconds deadline = sim_.now() + progress_bound();
+  reserve_delay_ = sim_.checkers.reserve_delay();
+  const Nanoseconds bound = progress_bound() + reserve_delay_;
+  const Nanoseconds deadline = sim_.now() + bound;
   while (!sim_.findings.first() && !is_settled()) {
     if (sim_.step(sim_.ends_at.value_or(deadline))) {
       continue;
@@ -233,8 +235,7 @@ void World::run_healed_phase() {
     if (sim_.ends_at) {
       return;
     }
-    std::string text = "the faults stopped " +
-                       std::to_string(progress_bound().count() / 1'000'000) +
+    std::string text = "the faults stopped " + std::to_string(bound.count() / 1'000'000) +
                        " ms ago, and the run has not settled:";
     for (const auto& user : users_) {
       text += user->is_satisfied() ? "" : ' ' + user->describe() + ';';

@@ -71,6 +71,7 @@ class World {
   void run_healed_phase();
 
   Nanoseconds rested_{};
+  Nanoseconds reserve_delay_{};              // This is fixed when the faults stop.
   std::vector<std::string> reserved_names_;  // A lock is listed once for each of its pipelines.
 };
 
