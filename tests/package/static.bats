@@ -8,8 +8,11 @@ setup_file() {
   [ -n "${DEXLOCK_LONG-}" ] || return 0
   BUILT=${DEXLOCK_STATIC_BUILD-}
   if [ -z "$BUILT" ] && command -v micromamba zig >/dev/null; then
-    BUILT=$("$BATS_TEST_DIRNAME/../../packaging/cross-build" "$(uname -m)-linux-musl" | tail -n 1)
-    [ -x "$BUILT" ]
+    BUILT=$("$BATS_TEST_DIRNAME/../../packaging/cross-build" "$(uname -m)-linux-musl") || {
+      grep -A 3 'error' <<<"$BUILT"
+      return 1
+    }
+    BUILT=${BUILT##*$'\n'}
   fi
   export BUILT=${BUILT%/bin/dex-lock}
 }

@@ -32,7 +32,8 @@ class CasRemoval {
       deletions_.push_back({lock.key, lock.version, root_.timeline, std::nullopt});
     }
     TRY_ASSIGN(const auto deleted, store_.write_all(deletions_));
-    return static_cast<std::size_t>(std::ranges::count_if(deleted, &CasWritten::has_value));
+    const auto succeeded = [](const CasWritten& written) { return written.has_value(); };
+    return static_cast<std::size_t>(std::ranges::count_if(deleted, succeeded));
   }
 
  private:
