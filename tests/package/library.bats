@@ -100,7 +100,7 @@ configure_project_with_git_copy() {
   rm -r conf
   postgresql_setup
   configured "$URL"
-  on_new_host run -0 built/cron_job
+  on_new_host run -0 --separate-stderr built/cron_job
   [[ $output == "making the report, token "* ]]
   on_new_host run -0 dex-lock history nightly-report
   [[ $output == *released* ]]
