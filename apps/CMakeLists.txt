@@ -28,7 +28,8 @@ foreach(directory conf temp)
   install(DIRECTORY DESTINATION ${compat}/${directory})
 endforeach()
 
-if(CMAKE_SYSTEM_NAME STREQUAL Linux AND CMAKE_SIZEOF_VOID_P EQUAL 8)  # A 32-bit system has two versions of the call.
+# A 32-bit system has two versions of the call. A static program loads no library that could replace it.
+if(CMAKE_SYSTEM_NAME STREQUAL Linux AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT DEXLOCK_STATIC)
   foreach(program dex-lock dex-lock-compat)
     target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/os/platform/linux/program/real_timers.cpp)
   endforeach()
