@@ -13,6 +13,7 @@ setup_file() {
       return 1
     }
     BUILT=${BUILT##*$'\n'}
+    [ -x "$BUILT" ]
   fi
   export BUILT=${BUILT%/bin/dex-lock}
 }
