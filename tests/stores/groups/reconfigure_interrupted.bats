@@ -32,8 +32,9 @@ damaged_on_a() {
   up a
 }
 
-has_frozen_copy() { # SERVER
-  grep -qa 'found.*this.*lock.*damaged' "store-$1"/records/*
+# The next client replaces a loaded copy unless the server has begun to vote with it.
+votes_with_frozen_copy() { # SERVER
+  grep -qa 'found.*this.*lock.*damaged' "store-$1"/records/* && grep -qaF meta.active "store-$1"/records/*
 }
 
 # paused_before_sealing: a change from a, b and c to d, e and f is decided, and its requests to seal are delayed
@@ -163,13 +164,13 @@ killed_while_copying() {
 @test "unfreeze reopens a lock that an interrupted change has frozen only on a member that is down" {
   damaged_on_a
   up e
-  # Without c, only one copy is readable. The command is killed when it has loaded the frozen lock into a.
+  # Without c, only one copy is readable. The command is killed once a votes with the frozen lock.
   lost c
   for name in b e; do delaying "slow$name" "$name" load; done
   listed new a slowb slowe
   beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
   eventually test -e slowb.sock.delayed -a -e slowe.sock.delayed
-  eventually has_frozen_copy a
+  eventually votes_with_frozen_copy a
   kill -KILL "${PID[change]}" "${PID[slowb]}" "${PID[slowe]}"
   # A client completes the change with c, so the other members get an open copy.
   up c
