@@ -9,6 +9,7 @@
 #include <array>
 #include <system_error>
 
+#include "base/text.hpp"
 #include "os/platform/bsd/sysctl.hpp"
 #include "os/platform/process_table.hpp"
 #include "os/platform/system_queries.hpp"
@@ -17,8 +18,6 @@
 #include <mach-o/dyld.h>
 #else
 #include <sys/auxv.h>
-
-#include "base/text.hpp"
 #endif
 
 namespace dexlock {
