@@ -519,6 +519,45 @@ TEST_F(Membership, AHostFindsTheEpochBeforeAChangeThatOnlyItsServerHasEntered) {
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{2}, 3).value);
 }
 
+// Two former members have entered a change whose other members were wiped.
+class FailedReturn : public Membership {
+ protected:
+  void SetUp() override {
+    first = start_group(3);
+    second = start_servers(3);
+    ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+    Servers planned = start_servers(3);
+    planned.insert(planned.end(), {first[0], first[1]});
+    Group failed = change_to(second, planned);
+    failed.epoch = Epoch{3};
+    for (Server* server : {first[0], first[1]}) {
+      ASSERT_TRUE(server->change_group({.kind = GroupStep::Kind::enter, .group = failed}));
+    }
+    for (Server* server : {planned[0], planned[1], planned[2]}) {
+      server->wipe();
+    }
+  }
+
+  Servers first;
+  Servers second;
+};
+
+TEST_F(FailedReturn, ANewHostFindsTheGroupWhileTheThirdListedServerHangs) {
+  first[2]->set_hung(true);
+  const auto began = sim.now();
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{2}, 1).value);
+  EXPECT_LT(sim.now() - began, 10s);
+}
+
+TEST_F(FailedReturn, ANewHostFindsTheGroupAfterAnOutageOfItsMembers) {
+  first[2]->stop();
+  for (Server* server : second) {
+    server->stop();
+    sim.after(10s, [server] { server->start(); });
+  }
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{2}, 1).value);
+}
+
 TEST_F(Membership, AWaiterFinishesAShrinkThatOnlyTheRemainingMemberHasEntered) {
   const Servers first = start_group(3);
   Servers second = start_servers(1);

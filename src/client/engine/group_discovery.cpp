@@ -499,11 +499,6 @@ void GroupDiscovery::complete_change() {
     reconnect_now();
     follow_group();
   });
-  // The change may have been completed long ago without these servers, and others may have followed
-  // it. Only its other members can say where the group is now.
-  if (const auto there = servers_.assembly().only_way_on()) {
-    move_soon(*there);
-  }
 }
 
 // The move destroys the links, so it cannot happen inside one of their handlers.

@@ -62,13 +62,12 @@ std::optional<Group> MemberSearch::possibly_abandoned() const {
   if (!entered) {
     return servers_.assembly().lost_majority().empty() ? std::nullopt : servers_.group();
   }
-  // A listed server may belong to another group by now, so all of them have to agree.
+  // A listed server may belong to another group by now, so all that have answered must agree.
   const bool is_ours = std::ranges::all_of(servers_, [&](const GroupServer& server) {
     const auto* identity = server.state.greeting ? &server.state.greeting->identity : nullptr;
-    return identity != nullptr ? !identity->proposed || identity->proposed->id == entered->id
-                               : server.state.down || servers_.remembered_group() == entered->id;
+    return identity == nullptr || !identity->proposed || identity->proposed->id == entered->id;
   });
-  return is_ours ? entered : std::nullopt;
+  return is_ours && servers_.assembly().may_follow(*entered) ? entered : std::nullopt;
 }
 
 void MemberSearch::update() {

@@ -344,27 +344,29 @@ void Assembly::check_membership(std::size_t index) {
                      "has changed");
 }
 
-std::optional<Group> Assembly::moved_to() const {
-  const auto unheard = static_cast<std::size_t>(std::ranges::count_if(
+std::size_t Assembly::unheard() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
       servers_, [](const Server& server) { return !server.identity && server.down.empty(); }));
-  // A listed server may belong to another group by now. A client that knows no group therefore
-  // follows one only when it has heard from all servers, or when a majority of them are in that
-  // group or in none.
-  const auto may_follow = [&](const Group& group) {
-    const auto agreeing = std::ranges::count_if(servers_, [&](const Server& server) {
-      return server.identity &&
-             (!server.identity->proposed || server.identity->proposed->id == group.id);
-    });
-    return group_ || remembered_ || unheard == 0 ||
-           static_cast<std::size_t>(agreeing) >= majority(servers_.size());
-  };
+}
+
+bool Assembly::may_follow(const Group& group) const {
+  const auto agreeing = std::ranges::count_if(servers_, [&](const Server& server) {
+    return server.identity &&
+           (!server.identity->proposed || server.identity->proposed->id == group.id);
+  });
+  return group_ || remembered_ || unheard() == 0 ||
+         static_cast<std::size_t>(agreeing) >= majority(servers_.size());
+}
+
+std::optional<Group> Assembly::moved_to() const {
   if (elsewhere_) {
     return may_follow(*elsewhere_) ? std::optional(with_listed_names(*elsewhere_)) : std::nullopt;
   }
   // Those who have left know where the others are.
   const auto votes = static_cast<std::size_t>(std::ranges::count_if(servers_, &Server::active));
   if (const Group* left_for = latest_of_retired();
-      left_for != nullptr && may_follow(*left_for) && votes + unheard < majority(servers_.size())) {
+      left_for != nullptr && may_follow(*left_for) &&
+      votes + unheard() < majority(servers_.size())) {
     return with_listed_names(*left_for);
   }
   const std::size_t unlisted = unlisted_members();
@@ -475,31 +477,6 @@ std::optional<Group> Assembly::half_entered() const {
   return group_ && std::ranges::none_of(servers_, &Server::active) &&
                  std::ranges::any_of(servers_, is_earlier)
              ? group_
-             : std::nullopt;
-}
-
-std::optional<Group> Assembly::only_way_on() const {
-  const auto entered = half_entered();
-  if (!entered || remembered_.value_or(entered->id) != entered->id ||
-      (group_ && group_->id != entered->id)) {
-    return std::nullopt;
-  }
-  const Epoch known = group_ ? group_->epoch : Epoch{1};
-  const auto gone = std::ranges::count_if(servers_, [&](const Server& server) {
-    if (!server.identity || !server.identity->proposed) {
-      return false;
-    }
-    // A server that has entered a rival for the same epoch does not count, as the rival may win.
-    const Group& its = *server.identity->proposed;
-    return its == *entered ||
-           (its.id == entered->id && known < its.epoch && its.epoch < entered->epoch);
-  });
-  Group next = with_listed_names(*entered);
-  const bool has_unlisted = std::ranges::any_of(
-      next.addresses, [this](const auto& name) { return std::ranges::count(names_, name) == 0; });
-  return has_unlisted && next.epoch > known &&
-                 static_cast<std::size_t>(gone) >= majority(servers_.size())
-             ? std::optional(std::move(next))
              : std::nullopt;
 }
 

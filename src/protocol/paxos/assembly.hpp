@@ -105,9 +105,10 @@ class Assembly {
   // An epoch that was entered here and has not begun anywhere, as far as these servers tell: if
   // whoever brings the group there has gone, anybody may complete it.
   [[nodiscard]] std::optional<Group> half_entered() const;
-  // Returns half_entered() if it has members that are not listed, and if too many of the listed
-  // servers have entered a later epoch for an earlier one to have a majority again.
-  [[nodiscard]] std::optional<Group> only_way_on() const;
+  // A listed server may belong to another group by now. A client that knows no group therefore
+  // follows one only when it has heard from all servers, or when a majority of them are in that
+  // group or in none.
+  [[nodiscard]] bool may_follow(const Group& group) const;
   // True if `server` has entered a later epoch than that of group(), and not begun it.
   [[nodiscard]] bool is_between(std::size_t index) const;
   [[nodiscard]] const std::vector<AssemblyProblem>& problems() const { return problems_; }
@@ -147,6 +148,7 @@ class Assembly {
   void report(bool fatal, std::string text, std::optional<std::size_t> server = {});
   void report_no_vote(std::size_t index, const std::string& why);
   [[nodiscard]] const Group* latest_of_retired() const;
+  [[nodiscard]] std::size_t unheard() const;
   [[nodiscard]] bool complete() const;
   // There was none when it greeted, but others have formed the group since.
   [[nodiscard]] static bool may_have_store(const Server& server);
