@@ -76,6 +76,8 @@ fill_server() {
   serves_again worker
 }
 
+# The observer keeps its connection by polling within the two seconds after which a client counts as idle.
+# bats test_tags=timed
 @test "when the server fills up, an idle worker disconnects, and a holder and an observer do not" {
   local before
   DEXLOCK_SERVERS=$GUARDED PGAPPNAME=staying start_holder holder --timeout 200 job

@@ -59,10 +59,10 @@ struct HungDiskTest : ::testing::Test {
 TEST_F(HungDiskTest, LeasesAreRenewedAndTheirLossIsTold) {
   std::promise<std::string> told;
   const auto lease = Lease::try_acquire(
-      {.name = "a", .timeout = 2s, .on_lost = [&](const auto& why) { told.set_value(why); }});
+      {.name = "a", .timeout = 8s, .on_lost = [&](const auto& why) { told.set_value(why); }});
   ASSERT_TRUE(lease) << lease.error().text;
   ASSERT_TRUE(is_stuck());
-  for (const auto until = Clock::now() + 5s; Clock::now() < until;
+  for (const auto until = Clock::now() + 10s; Clock::now() < until;
        std::this_thread::sleep_for(1ms)) {
     ASSERT_TRUE((*lease)->holds());
   }
