@@ -121,8 +121,8 @@ told() {
 
 @test "a holder that is killed leaves its lock to who waits for any" {
   three_sockets
-  beside one dex-lock run --timeout 2 --any x y -- stay one
-  beside two dex-lock run --timeout 2 --any x y -- stay two
+  beside one dex-lock run --timeout 8 --any x y -- stay one
+  beside two dex-lock run --timeout 8 --any x y -- stay two
   eventually test -s one.told
   eventually test -s two.told
   read -r one _ <one.told

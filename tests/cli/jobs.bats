@@ -53,9 +53,9 @@ waiting_or_ended() {
 }
 
 @test "a job that fails, or whose host dies, is done by the next" {
-  beside m dex-lock run --timeout 2 --once today report -- sh -c 'echo ready; until [ -e fail ]; do sleep 0.05; done; exit 3'
+  beside m dex-lock run --timeout 10m --once today report -- sh -c 'echo ready; until [ -e fail ]; do sleep 0.05; done; exit 3'
   eventually grep -q ready m.out
-  on_host n beside n dex-lock run --timeout 2 --once today report -- sh -c 'echo ready; sleep 600'
+  on_host n beside n dex-lock run --timeout 8 --once today report -- sh -c 'echo ready; sleep 600'
   on_host o beside o dex-lock run --verbose --once today report -- echo "done by o"
   eventually waits o
   touch fail

@@ -70,7 +70,7 @@ ended() {
 @test "when --on-acquire fails or hangs the command is not started and the lock is free" {
   run -125 --separate-stderr dex-lock run --on-acquire 'exit 9' job -- touch ran
   [ "$stderr" = "dex-lock: --on-acquire failed: status 9; the command was not started" ]
-  run -125 --separate-stderr dex-lock run --timeout 2 --hook-timeout 0.3 \
+  run -125 --separate-stderr dex-lock run --timeout 8 --hook-timeout 0.3 \
     --on-acquire 'trap "" TERM; while :; do sleep 0.1; done' job -- touch ran
   [[ $stderr == *"--on-acquire took too long; the command was not started"* ]]
   [ ! -e ran ]
@@ -136,7 +136,7 @@ sys.exit(subprocess.call(sys.argv[1:], stderr=full, timeout=60))' "$@"
 @test "nobody who does not read what run says keeps it from anything" {
   run -125 unread dex-lock run --on-acquire 'exit 9' job -- touch ran
   run -127 unread dex-lock run job -- no-such-command
-  run -123 unread dex-lock run --timeout 2 --max-run 0.1 job -- sleep 1000
+  run -123 unread dex-lock run --timeout 8 --max-run 0.1 job -- sleep 1000
   run -0 unread dex-lock run --verbose job -- true
   [ ! -e ran ]
   beside holder dex-lock run job -- sh -c 'echo mine; until [ -e go ]; do sleep 0.05; done'
@@ -159,7 +159,7 @@ sys.exit(subprocess.call(sys.argv[1:], stderr=gone, timeout=60))' "$@"
 
 @test "nor does one who has gone" {
   run -125 unheard dex-lock run --on-acquire 'exit 9' job -- touch ran
-  run -123 unheard dex-lock run --timeout 2 --max-run 0.1 job -- sleep 1000
+  run -123 unheard dex-lock run --timeout 8 --max-run 0.1 job -- sleep 1000
   run -0 unheard dex-lock run --verbose job -- touch ran
   [ -e ran ]
   within 30 get-lock --owner me job
@@ -220,7 +220,7 @@ setsid sh -c 'trap "" TERM; echo $$ >"$PLACE/daemon"; exec sleep 1000' &
 until [ -s "$PLACE/daemon" ]; do sleep 0.01; done
 exec sleep 1000
 EOF
-  run -123 --separate-stderr dex-lock run --timeout 2 --max-run 1 job -- spawns
+  run -123 --separate-stderr dex-lock run --timeout 8 --max-run 1 job -- spawns
   [[ $stderr == *"the command ran for longer than --max-run and was stopped"* ]]
   ended "$(cat daemon)"
   get-lock --owner me job
@@ -245,7 +245,7 @@ trap 'echo told >"$PLACE/told"; exit 4' USR1
 echo $$ >"$PLACE/begun"
 while :; do sleep 0.05; done
 EOF
-  beside holder dex-lock run --timeout 3 --min-hold 1 job -- steady
+  beside holder dex-lock run --timeout 8 --min-hold 1 job -- steady
   eventually test -s begun
   kill -USR1 "${PID[holder]}"
   [ "$(status_of holder)" -eq 4 ]

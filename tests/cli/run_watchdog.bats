@@ -19,7 +19,7 @@ fed() {
 }
 
 @test "it is fed while the command runs and disarmed when that has ended" {
-  run -3 "${WITH[@]}" dex-lock run --timeout 3 --watchdog device job -- sh -c 'sleep 2; exit 3'
+  run -3 "${WITH[@]}" dex-lock run --timeout 8 --watchdog device job -- sh -c 'sleep 5; exit 3'
   [[ $(meals) =~ ^ff+V$ ]] # the first one, of the check before, is overwritten
 }
 

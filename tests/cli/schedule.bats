@@ -100,7 +100,7 @@ beside_at() { # NAME TIME COMMAND...
   # shellcheck disable=SC2016
   local job=(sh -c 'exec sleep "${LENGTH-0}"')
   backup_at '01-05 03:07:00' "${job[@]}"
-  beside_at hand '01-06 04:00:00' env LENGTH=600 dex-lock run --timeout 3 --no-cgroup backup -- "${job[@]}"
+  beside_at hand '01-06 04:00:00' env LENGTH=600 dex-lock run --timeout 8 --no-cgroup backup -- "${job[@]}"
   eventually at_time '01-06 14:00:00' dex-lock check backup --warnings
   has_overlong_run() { at_time '01-07 04:05:00' dex-lock check --all --warnings | grep '^WARNING .* still going after 1 d'; }
   eventually has_overlong_run

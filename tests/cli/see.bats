@@ -362,9 +362,9 @@ has_beat() {
 
 @test "a holder that renews never lapses" {
   three_sockets
-  beside holder dex-lock run --timeout 3 job -- sleep 600
+  beside holder dex-lock run --timeout 8 job -- sleep 600
   eventually held job
-  until=$(($(now_ms) + 4000))
+  until=$(($(now_ms) + 9000))
   while (($(now_ms) < until)); do
     held_on
   done
