@@ -142,6 +142,7 @@ inspect   pid ${PID[cleanup]} .*silent_for=[0-9]
 dashboard Problems .*job job late critical .*held by [^ ]+ pid ${PID[cleanup]} .*job held
 END
   dex-lock once job --snooze 2h
+  # metrics does not wait for a slow server, and reports it as unavailable.
   views_show <<'END'
 list      job held .*snoozed by
 json      "snooze":\{"who"
@@ -149,7 +150,7 @@ show      Late: .*Alerts: snoozed by
 top       job is snoozed by
 once      job is late: .*snoozed by
 check     ^OK - on time: 0 of 1 scheduled job; snoozed: job \(snoozed by
-metrics   snoozed_until_time_seconds\{lock="job".*TYPE dexlock_problem gauge $
+metrics   snoozed_until_time_seconds\{lock="job".*TYPE dexlock_problem gauge (dexlock_problem\{subject="server",name="s[123]",kind="unavailable"[^ ]* 1 )?$
 dashboard Problems .*job job snoozed none snoozed by
 END
 }
