@@ -364,9 +364,8 @@ std::optional<Group> Assembly::moved_to() const {
   }
   // Those who have left know where the others are.
   const auto votes = static_cast<std::size_t>(std::ranges::count_if(servers_, &Server::active));
-  if (const Group* left_for = latest_of_retired();
-      left_for != nullptr && may_follow(*left_for) &&
-      votes + unheard() < majority(servers_.size())) {
+  if (const Group* left_for = latest_of_retired(); left_for != nullptr && may_follow(*left_for) &&
+                                                   votes + unheard() < majority(servers_.size())) {
     return with_listed_names(*left_for);
   }
   const std::size_t unlisted = unlisted_members();
