@@ -407,6 +407,27 @@ TEST_F(Membership, AHostFollowsAMemberThatNeverBeganAnOutdatedEpoch) {
   EXPECT_TRUE((*lease)->release(5s));
 }
 
+TEST_F(Membership, AHostFollowsAMemberThatCanNoLongerBeginTheCurrentEpoch) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(1);
+  Servers third = start_servers(2);
+  third.push_back(first[0]);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  Process& process = start_process(third);
+  process.on_group_step = [&](const GroupStep& step) {
+    if (step.kind == GroupStep::Kind::begin && first[0]->is_up()) {
+      first[0]->stop();
+    }
+  };
+  ASSERT_TRUE(run_reconfigure(process, second, third, true));
+  second[0]->stop();
+  first[0]->start();
+  ASSERT_EQ(first[0]->identity().proposed->epoch, Epoch{3});
+  ASSERT_FALSE(first[0]->identity().active);
+
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{3}, 1).value);
+}
+
 TEST_F(Membership, ASingleTryWaitsForAChangeThatItsOnlyServerHasEntered) {
   const Servers from = start_group(1);
   Servers to = start_servers(2);

@@ -62,7 +62,7 @@ std::optional<Group> MemberSearch::possibly_abandoned() const {
   if (!entered) {
     return servers_.assembly().lost_majority().empty() ? std::nullopt : servers_.group();
   }
-  // A listed server may belong to another group by now, so all that have answered must agree.
+  // A listed server may belong to another group by now, so no answer may name another group.
   const bool is_ours = std::ranges::all_of(servers_, [&](const GroupServer& server) {
     const auto* identity = server.state.greeting ? &server.state.greeting->identity : nullptr;
     return identity == nullptr || !identity->proposed || identity->proposed->id == entered->id;
@@ -136,6 +136,10 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
     return std::nullopt;
   }
   const bool is_later = group && epoch > *least;
+  // The change may have begun without the listed servers, which may be unable to catch up.
+  const bool has_begun_change = change && completion_.has_tried() && (!group || is_later) &&
+                                found.active && same_change(*found.proposed, *change);
+  const bool replaces_stuck_server = is_last_lead || precedes_change || has_begun_change;
   const std::string recorded =
       recorded_address(found.active || !group ? *found.proposed : *group, found.incarnation);
   std::optional<std::size_t> chosen;
@@ -152,8 +156,8 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
           server.state.connected || (servers_.assembly().is_between(index) && !server.state.down);
       return answers || server.replacement ? std::nullopt : std::optional(index);
     }
-    const bool is_free = (servers_.is_missing(index) || ((is_last_lead || precedes_change) &&
-                                                         servers_.assembly().is_between(index))) &&
+    const bool is_free = (servers_.is_missing(index) ||
+                          (replaces_stuck_server && servers_.assembly().is_between(index))) &&
                          !server.replacement && (server.member.empty() || is_later);
     if (is_free && (server.state.shown == recorded || (least && !chosen))) {
       chosen = index;

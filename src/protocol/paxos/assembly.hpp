@@ -105,9 +105,9 @@ class Assembly {
   // An epoch that was entered here and has not begun anywhere, as far as these servers tell: if
   // whoever brings the group there has gone, anybody may complete it.
   [[nodiscard]] std::optional<Group> half_entered() const;
-  // A listed server may belong to another group by now. A client that knows no group therefore
-  // follows one only when it has heard from all servers, or when a majority of them are in that
-  // group or in none.
+  // Returns true if the client may follow `group`. A listed server may belong to another group by
+  // now. A client that knows no group therefore waits until all servers have answered or failed,
+  // or until a majority of them are in that group or in none.
   [[nodiscard]] bool may_follow(const Group& group) const;
   // True if `server` has entered a later epoch than that of group(), and not begun it.
   [[nodiscard]] bool is_between(std::size_t index) const;
