@@ -56,6 +56,17 @@ class Membership : public Scripted {
     return token;
   }
 
+  // When this process changes the group, `member` stops before it can begin the new epoch.
+  Process& start_process_that_stops(Server* member, const Servers& listed) {
+    Process& process = start_process(listed);
+    process.on_group_step = [member](const GroupStep& step) {
+      if (step.kind == GroupStep::Kind::begin && member->is_up()) {
+        member->stop();
+      }
+    };
+    return process;
+  }
+
   std::uint64_t messages() const {
     return sim.counts.of(Seen::requests) + sim.counts.of(Seen::replies);
   }
@@ -387,13 +398,7 @@ TEST_F(Membership, AHostFollowsAMemberThatNeverBeganAnOutdatedEpoch) {
   third.push_back(first[0]);
   const Servers fourth = start_servers(1);
   ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
-  Process& process = start_process(third);
-  process.on_group_step = [&](const GroupStep& step) {
-    if (step.kind == GroupStep::Kind::begin && first[0]->is_up()) {
-      first[0]->stop();
-    }
-  };
-  ASSERT_TRUE(run_reconfigure(process, second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process_that_stops(first[0], third), second, third, true));
   ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
   first[0]->start();
   ASSERT_EQ(first[0]->identity().proposed->epoch, Epoch{3});
@@ -413,19 +418,99 @@ TEST_F(Membership, AHostFollowsAMemberThatCanNoLongerBeginTheCurrentEpoch) {
   Servers third = start_servers(2);
   third.push_back(first[0]);
   ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
-  Process& process = start_process(third);
-  process.on_group_step = [&](const GroupStep& step) {
-    if (step.kind == GroupStep::Kind::begin && first[0]->is_up()) {
-      first[0]->stop();
-    }
-  };
-  ASSERT_TRUE(run_reconfigure(process, second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process_that_stops(first[0], third), second, third, true));
   second[0]->stop();
   first[0]->start();
   ASSERT_EQ(first[0]->identity().proposed->epoch, Epoch{3});
   ASSERT_FALSE(first[0]->identity().active);
 
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{3}, 1).value);
+}
+
+TEST_F(Membership, AHostFollowsTwoMembersThatEachMissedTheStartOfAnEpoch) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(1);
+  Servers third = start_servers(2);
+  third.push_back(first[0]);
+  Servers fourth = start_servers(2);
+  fourth.push_back(third[0]);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  ASSERT_TRUE(run_reconfigure(start_process_that_stops(first[0], third), second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process_that_stops(third[0], fourth), third, fourth, true));
+  second[0]->stop();
+  third[1]->stop();
+  first[0]->start();
+  third[0]->start();
+
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{4}, 1).value);
+}
+
+TEST_F(Membership, AHostIsNotTrappedByAServerThatMissedTheEndOfThePreviousEpoch) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(3);
+  Servers third = start_servers(2);
+  third.push_back(first[0]);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  second[0]->stop();
+  ASSERT_TRUE(run_reconfigure(start_process_that_stops(first[0], third), second, third, true));
+  second[1]->stop();
+  second[2]->stop();
+  second[0]->start();
+  first[0]->start();
+
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{3}, 1).value);
+}
+
+TEST_F(Membership, AnIdleClientFollowsARecoveryThatHasBegunWithoutItsOnlyServer) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(3);
+  Servers third = start_servers(2);
+  third.push_back(first[0]);
+  Process& client = start_process(first);
+  ASSERT_EQ(acquire_and_release(client), make_token(Epoch{1}, 1).value);
+  cut(client.host(), *first[0]);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  second[1]->stop();
+  second[2]->stop();
+  ReconfigurationOptions options;
+  options.from = second[0]->address() + ' ' + second[1]->address() + ' ' + second[2]->address();
+  options.from_minority = second[0]->identity().active;
+  options.longest_timeout = 1s;
+  Process& admin = start_process_that_stops(first[0], third);
+  ASSERT_TRUE(prepare_reconfiguration(admin, admin.host().context(), options).value()->run());
+  second[0]->stop();
+  first[0]->start();
+  mend(client.host(), *first[0]);
+
+  EXPECT_EQ(acquire_and_release(client), make_token(Epoch{2048}, 2).value);
+}
+
+TEST_F(Membership, AnInterruptedRecoveryIsCompletedOnlyFromItsSurvivor) {
+  const auto complete = [this](const Group& next, const Servers& listed) {
+    std::optional<Result<ChangeReport>> result;
+    const auto change = start_change(start_process(listed), next, result);
+    return advance_until([&] { return result.has_value(); }) && result->has_value();
+  };
+  for (const bool rejoins : {true, false}) {
+    SCOPED_TRACE(rejoins ? "the former member rejoins" : "the former member is only listed");
+    const Servers first = start_group(1);
+    const Servers second = start_servers(3);
+    ASSERT_TRUE(complete(change_to(first, second), second));
+    ASSERT_EQ(first[0]->identity().sealed, Epoch{1});
+    ASSERT_EQ(acquire_and_release(start_process(second)), make_token(Epoch{2}, 1).value);
+    Servers third = start_servers(2);
+    third.push_back(rejoins ? first[0] : start_servers(1)[0]);
+    Group recovery = change_to({second[0]}, third);
+    recovery.epoch = Epoch{2048};
+    for (Server* server : second) {
+      server->stop();
+    }
+
+    EXPECT_FALSE(complete(recovery, first));
+    second[0]->start();
+    ASSERT_TRUE(complete(recovery, first));
+    EXPECT_EQ(acquire_and_release(start_process(third)), make_token(Epoch{2048}, 2).value);
+  }
 }
 
 TEST_F(Membership, ASingleTryWaitsForAChangeThatItsOnlyServerHasEntered) {

@@ -38,6 +38,7 @@ MemberSearch::MemberSearch(const ServerList& servers, const ChangeCompletion& co
                    const ServerEntry& entry, const ServerIdentity& found,
                    SteadyTime::duration took) {
                  on_answer(entry, found);
+                 add_members_of_later_change(found);
                  if (const auto index = servers_.is_moving() ? std::nullopt : place_for(found)) {
                    on_found({*index, entry, found.incarnation, took});
                  }
@@ -51,6 +52,16 @@ void MemberSearch::add_known_addresses(const std::vector<ServerEntry>& entries) 
     if (!has_address(known_addresses_, entry.shown)) {
       known_addresses_.push_back(entry);
     }
+  }
+}
+
+// The known group may be the remains of an epoch whose reachable members all missed its end.
+void MemberSearch::add_members_of_later_change(const ServerIdentity& found) {
+  const std::optional<Group>& group = servers_.group();
+  if (group && found.proposed && found.proposed->id == group->id &&
+      found.proposed->epoch > group->epoch) {
+    add_known_addresses(
+        parse_server_entries(found.proposed->addresses).value_or(std::vector<ServerEntry>()));
   }
 }
 
@@ -135,10 +146,11 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
   if (least && epoch < *least) {
     return std::nullopt;
   }
-  const bool is_later = group && epoch > *least;
+  // Without a group, no votes have been counted, so any server that leads further may take a place.
+  const bool is_later = group ? epoch > group->epoch : found.active || (least && epoch > *least);
   // The change may have begun without the listed servers, which may be unable to catch up.
-  const bool has_begun_change = change && completion_.has_tried() && (!group || is_later) &&
-                                found.active && same_change(*found.proposed, *change);
+  const bool has_begun_change = change && completion_.has_tried() && is_later && found.active &&
+                                same_change(*found.proposed, *change);
   const bool replaces_stuck_server = is_last_lead || precedes_change || has_begun_change;
   const std::string recorded =
       recorded_address(found.active || !group ? *found.proposed : *group, found.incarnation);

@@ -35,6 +35,7 @@ class MemberSearch {
                std::function<void()> on_settled);
 
   void add_known_addresses(const std::vector<ServerEntry>& entries);
+  void add_members_of_later_change(const ServerIdentity& found);
   // Probes the unused addresses while a member is missing, and stops probing otherwise.
   void update();
   void stop() { probes_.probe({}); }

@@ -262,11 +262,27 @@ class ChangeAttempt {
     }
   }
 
-  // Returns the epoch whose locks this server could supply. A retired server may still have those
-  // of an epoch long before a jump.
+  // Returns the epoch whose locks this server could supply. The number of a jump or a recovery does
+  // not tell which epoch preceded it, and a former member may still have much older locks.
   [[nodiscard]] std::optional<Epoch> source_epoch(const ServerIdentity& identity) const {
-    const bool is_member = std::ranges::binary_search(next_.members, identity.incarnation);
-    return is_member || !is_jump(next_) ? identity.voted_before(next_) : std::nullopt;
+    return !is_after_loss(next_.epoch) || is_named_source(identity.incarnation)
+               ? identity.voted_before(next_)
+               : std::nullopt;
+  }
+
+  [[nodiscard]] bool is_named_source(const std::string& incarnation) const {
+    const auto is_named = [this](const std::string& address) {
+      return std::ranges::count(next_.before, address) > 0;
+    };
+    for (std::size_t member = 0; member < next_.addresses.size(); ++member) {
+      if (next_.members[member] == incarnation && is_named(next_.addresses[member])) {
+        return true;
+      }
+    }
+    return !is_jump(next_) && any_server([&](const ConnectionState& one) {
+      return one.greeting && one.greeting->identity.incarnation == incarnation &&
+             is_named(one.shown);
+    });
   }
 
   // After a jump or the loss of a majority, this is the latest epoch that any server reports.
