@@ -67,6 +67,20 @@ class Membership : public Scripted {
     return process;
   }
 
+  // Recovers a group of three from its last member, and leaves all three stopped.
+  static bool recover_from_last(const Servers& from, Process& admin) {
+    from[0]->stop();
+    from[1]->stop();
+    ReconfigurationOptions options;
+    options.from = from[0]->address() + ' ' + from[1]->address() + ' ' + from[2]->address();
+    options.from_minority = from[2]->identity().active;
+    options.longest_timeout = 1s;
+    const auto change = prepare_reconfiguration(admin, admin.host().context(), options);
+    const bool has_succeeded = change && (*change)->run();
+    from[2]->stop();
+    return has_succeeded;
+  }
+
   std::uint64_t messages() const {
     return sim.counts.of(Seen::requests) + sim.counts.of(Seen::replies);
   }
@@ -470,19 +484,49 @@ TEST_F(Membership, AnIdleClientFollowsARecoveryThatHasBegunWithoutItsOnlyServer)
   ASSERT_EQ(acquire_and_release(client), make_token(Epoch{1}, 1).value);
   cut(client.host(), *first[0]);
   ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
-  second[1]->stop();
-  second[2]->stop();
-  ReconfigurationOptions options;
-  options.from = second[0]->address() + ' ' + second[1]->address() + ' ' + second[2]->address();
-  options.from_minority = second[0]->identity().active;
-  options.longest_timeout = 1s;
-  Process& admin = start_process_that_stops(first[0], third);
-  ASSERT_TRUE(prepare_reconfiguration(admin, admin.host().context(), options).value()->run());
-  second[0]->stop();
+  ASSERT_TRUE(recover_from_last(second, start_process_that_stops(first[0], third)));
   first[0]->start();
   mend(client.host(), *first[0]);
 
   EXPECT_EQ(acquire_and_release(client), make_token(Epoch{2048}, 2).value);
+}
+
+TEST_F(Membership, AClientThatHasSeenARecoveryNeverGoesBackToTheLostServers) {
+  for (std::uint64_t sent = 1; sent <= 8; ++sent) {
+    SCOPED_TRACE("the voter hangs after message " + std::to_string(sent));
+    const Servers lost = start_group(3);
+    const Servers second = start_servers(1);
+    Servers recovered = start_servers(2);
+    recovered.push_back(second[0]);
+    Process& client = start_process(lost);
+    ASSERT_TRUE(run_reconfigure(start_process(second), lost, second, true));
+    ASSERT_EQ(acquire_and_release(client), make_token(Epoch{2}, 1).value);
+    for (Server* server : {lost[0], lost[1], lost[2], second[0], recovered[0], recovered[1]}) {
+      cut(client.host(), *server);
+    }
+    ASSERT_TRUE(run_reconfigure(start_process(lost), second, lost, true));
+    ASSERT_TRUE(recover_from_last(lost, start_process_that_stops(second[0], recovered)));
+    second[0]->start();
+    mend(client.host(), *second[0]);
+    std::optional<std::uint64_t> token;
+    client.run([&] {
+      const auto lease = client.lease_source().acquire({.name = "a"}, {}, {});
+      token = lease ? (*lease)->token() : 0;
+    });
+    advance(1min);
+    mend(client.host(), *recovered[0]);
+    const std::uint64_t before = messages();
+    ASSERT_TRUE(advance_until([&] { return messages() - before >= sent; }));
+    recovered[0]->set_hung(true);
+    for (Server* server : {lost[0], lost[1]}) {
+      server->start();
+      mend(client.host(), *server);
+    }
+    advance(1min);
+    EXPECT_EQ(token, std::nullopt);
+    client.kill();
+    advance(10ms);
+  }
 }
 
 TEST_F(Membership, AnInterruptedRecoveryIsCompletedOnlyFromItsSurvivor) {

@@ -40,6 +40,7 @@ MemberSearch::MemberSearch(const ServerList& servers, const ChangeCompletion& co
                  on_answer(entry, found);
                  add_members_of_later_change(found);
                  if (const auto index = servers_.is_moving() ? std::nullopt : place_for(found)) {
+                   begun_epoch_ = found.active ? found.proposed->epoch : begun_epoch_;
                    on_found({*index, entry, found.incarnation, took});
                  }
                },
@@ -143,15 +144,16 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
     return std::nullopt;
   }
   const Epoch epoch = found.proposed->epoch;
-  if (least && epoch < *least) {
+  if (epoch < std::max(least.value_or(Epoch{0}), begun_epoch_)) {
     return std::nullopt;
   }
-  // Without a group, no votes have been counted, so any server that leads further may take a place.
-  const bool is_later = group ? epoch > group->epoch : found.active || (least && epoch > *least);
+  const bool is_later = group && epoch > group->epoch;
   // The change may have begun without the listed servers, which may be unable to catch up.
-  const bool has_begun_change = change && completion_.has_tried() && is_later && found.active &&
-                                same_change(*found.proposed, *change);
+  const bool has_begun_change = change && completion_.has_tried() && (!group || is_later) &&
+                                found.active && same_change(*found.proposed, *change);
   const bool replaces_stuck_server = is_last_lead || precedes_change || has_begun_change;
+  // Without a group, no votes have been counted, so a replacement that is stuck too can give way.
+  const bool leads_further = !group && change && (found.active || epoch > change->epoch);
   const std::string recorded =
       recorded_address(found.active || !group ? *found.proposed : *group, found.incarnation);
   std::optional<std::size_t> chosen;
@@ -168,9 +170,9 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
           server.state.connected || (servers_.assembly().is_between(index) && !server.state.down);
       return answers || server.replacement ? std::nullopt : std::optional(index);
     }
-    const bool is_free = (servers_.is_missing(index) ||
-                          (replaces_stuck_server && servers_.assembly().is_between(index))) &&
-                         !server.replacement && (server.member.empty() || is_later);
+    const bool is_stuck = replaces_stuck_server && servers_.assembly().is_between(index);
+    const bool is_free = (servers_.is_missing(index) || is_stuck) && !server.replacement &&
+                         (server.member.empty() || is_later || (is_stuck && leads_further));
     if (is_free && (server.state.shown == recorded || (least && !chosen))) {
       chosen = index;
     }
