@@ -114,6 +114,23 @@ TEST_F(CasCalls, ACallThatWaitsForOtherCallsIsNotMistakenForSilence) {
   }
 }
 
+TEST_F(CasCalls, AReleaseWaitsForASlowStoreAfterARenewalHasLostItsRaces) {
+  auto held = take("a", 60s).value();
+  sim.network.added_round_trip = 700ms;
+  for (int rewrites = 0; rewrites < 100; ++rewrites) {
+    const CasRead stored = server.read("lock/a");
+    ASSERT_TRUE(server.write({.key = "lock/a",
+                              .version = stored.version,
+                              .timeline = stored.timeline,
+                              .text = stored.text}));
+    advance(300ms);
+  }
+  ASSERT_TRUE(held->holds());
+  ASSERT_TRUE(server.read("lock/a").text.contains(";h="));
+  held.reset();
+  EXPECT_FALSE(server.read("lock/a").text.contains(";h="));
+}
+
 TEST_F(CasCalls, ManyChecksPassTogetherAndLeaveNothing) {
   for (int started = 0; started < 50; ++started) {
     start_check();

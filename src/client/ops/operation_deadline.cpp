@@ -41,6 +41,13 @@ nanoseconds time_for_slow_servers(const Cluster& cluster, SteadyTime began) {
                   kHandshakesPerOperation * slow_handshake_since(cluster, began));
 }
 
+// An external store that reports lost races is answering, and the next attempt may win.
+bool has_lost_races(const Cluster& cluster, const std::string& name) {
+  const Fault* fault = cluster.servers()[0].requests.fault_of(name);
+  return fault != nullptr && fault->kind == FaultKind::busy &&
+         cluster.servers().capabilities(0).times_its_calls && cluster.load().may_still_answer();
+}
+
 // A host that knows no group follows a minority to other servers only once the rest of its list has
 // answered or timed out. If each call ended before that, the host would never find the group.
 bool waits_to_follow_group(const Cluster& cluster) {
@@ -73,7 +80,8 @@ milliseconds OperationDeadline::next_check() {
   }
   if (limit_.may_grow() && waits_to_follow_group(cluster_)) {
     allowed_ = std::max<nanoseconds>(allowed_, waited + kDeadlineRecheck + limit_.least);
-  } else if (!limit_.may_grow() || !may_only_be_slow(cluster_, name_)) {
+  } else if (!limit_.may_grow() ||
+             !(may_only_be_slow(cluster_, name_) || has_lost_races(cluster_, name_))) {
     return {};
   }
   allowed_ = std::max(allowed_, time_for_slow_servers(cluster_, began_));
