@@ -117,6 +117,18 @@ has_sent_heartbeat() {
   lacks history || [ "$(dex-lock history --json job | json 'd["holds"][1]["how"]')" = expired ]
 }
 
+# Waiting for each of the eight locks in turn would take 40 seconds.
+@test "the timeouts of a dead holder's locks do not add up for run --also" {
+  local began locks=(--also=job{2..8} job1)
+  start_holder dead --no-cgroup --timeout 5 --stop-timeout 0 "${locks[@]}"
+  kill -KILL -- "-${PID[dead]}"
+  began=$(now_ms)
+  on_host next dex-lock run "${locks[@]}" -- true
+  echo "the takeover took $(($(now_ms) - began)) ms"
+  [ $(($(now_ms) - began)) -ge 5000 ]
+  [ $(($(now_ms) - began)) -lt 35000 ]
+}
+
 # Holds a new lock for longer than its timeout, while no client watches. Fails if a busy machine made the lease expire.
 outlives_its_timeout() {
   LOCK=job-$((++attempts))

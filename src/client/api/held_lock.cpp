@@ -1,7 +1,6 @@
 // The holder's side of a lease on one lock. Its counterpart on the event loop is LeaseKeeper.
 #include <algorithm>
 #include <atomic>
-#include <map>
 #include <utility>
 
 #include "base/try.hpp"
@@ -224,9 +223,9 @@ void LeaseSource::start_acquire(LeaseOptions options, JobOptions job, const std:
                         std::move(done));
 }
 
-AcquireOne LeaseSource::acquirer(const std::vector<std::string>& names,
-                                 const std::string& id_suffix) const {
-  const auto known = std::make_shared<std::map<std::string, Result<LeasePreparation>>>();
+std::shared_ptr<PreparedLocks> LeaseSource::prepare_locks(
+    const std::vector<std::string>& names) const {
+  auto known = std::make_shared<PreparedLocks>();
   for (const std::string& name : names) {
     if (const auto admitted = context->client.admit(name); admitted) {
       known->emplace(name, prepare_lease(engine->engine(), *context, {.name = name}));
@@ -234,6 +233,11 @@ AcquireOne LeaseSource::acquirer(const std::vector<std::string>& names,
       known->emplace(name, std::unexpected(admitted.error()));
     }
   }
+  return known;
+}
+
+AcquireOne LeaseSource::acquirer(const std::shared_ptr<PreparedLocks>& known,
+                                 const std::string& id_suffix) const {
   return [source = *this, known, id_suffix](LeaseOptions options, const std::stop_token& stop,
                                             Completion<LeasePointer> done) {
     Engine& on = source.engine->engine();

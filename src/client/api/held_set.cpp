@@ -6,6 +6,7 @@
 #include "client/api/lease_source.hpp"
 #include "client/api/loss_descriptor.hpp"
 #include "client/engine/lock_driver.hpp"
+#include "client/ops/observe_holders.hpp"
 #include "client/ops/pool_read.hpp"
 
 namespace dexlock {
@@ -108,6 +109,30 @@ class HeldSet final : public AsyncLease {
   AsyncLease& first_;
 };
 
+// The tokens and tickets in `known` stay, because this process may not have saved its newest ones.
+void add_sightings(std::optional<SeenLock>& known, SeenLock seen) {
+  if (known && known->group == seen.group) {
+    known->sights = std::move(seen.sights);
+    known->earliest = std::move(seen.earliest);
+  } else {
+    known = std::move(seen);
+  }
+}
+
+// A failed read only costs time, and the request for that lock reports any lasting error.
+ObserveOne holder_observer(Engine& engine, const std::shared_ptr<PreparedLocks>& known) {
+  return [&engine, known](const std::string& name) -> OperationHandle {
+    if (!known->at(name)) {
+      return nullptr;
+    }
+    return start_observation(engine, name, [known, name](Result<SeenLock> seen) {
+      if (seen) {
+        add_sightings(known->at(name)->seen, std::move(*seen));
+      }
+    });
+  };
+}
+
 }  // namespace
 
 LeasePointer lease_of_set(std::shared_ptr<EngineHandle> engine, LeaseSet set,
@@ -126,9 +151,10 @@ void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::strin
       done(std::unexpected(set.error()));
     }
   };
-  const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
-  const auto start = [locks](Engine& on, Completion<LeaseSet> finished) {
-    return start_lease_set(on.runtime(), locks, std::move(finished));
+  const auto known = prepare_locks(names);
+  const SeveralLocks locks{std::move(options), std::move(names), acquirer(known), std::move(stop)};
+  const auto start = [locks, known](Engine& on, Completion<LeaseSet> finished) {
+    return start_lease_set(on.runtime(), locks, holder_observer(on, known), std::move(finished));
   };
   start_detached<LeaseSet>(engine, start, on_set);
 }
@@ -144,7 +170,8 @@ std::vector<std::string> LeaseSource::shuffled(std::vector<std::string> names) c
 void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::string> names,
                                     std::stop_token stop, Completion<LeasePointer> done) const {
   names = shuffled(std::move(names));
-  const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
+  const SeveralLocks locks{std::move(options), names, acquirer(prepare_locks(names)),
+                           std::move(stop)};
   const auto start = [locks](Engine& on, Completion<LeasePointer> finished) {
     return start_keyed_pool(on, locks, std::move(finished));
   };

@@ -4,6 +4,7 @@
 // Threads: any, except where noted. Completions are called from the event loop.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -17,6 +18,9 @@
 #include "dexlock/reservation.hpp"
 
 namespace dexlock {
+
+// This is what the host knows about each lock of a call, or why that lock is refused.
+using PreparedLocks = std::map<std::string, Result<LeasePreparation>>;
 
 // The caller has validated all options and names. Every function reads host state on the calling
 // thread, so that no request waits behind a hung write on the file thread.
@@ -40,9 +44,12 @@ struct LeaseSource {
 
   // Each client has its own order, so that clients which start together ask for different locks.
   [[nodiscard]] std::vector<std::string> shuffled(std::vector<std::string> names) const;
-  // Returns a function with which the event loop can request any of `names`, any number of times.
+  // Only the event loop may use the contents of the result.
+  [[nodiscard]] std::shared_ptr<PreparedLocks> prepare_locks(
+      const std::vector<std::string>& names) const;
+  // Returns a function with which the event loop can request any of `known`, any number of times.
   // The client ID of each request ends with `id_suffix`, which may have up to eight characters.
-  [[nodiscard]] AcquireOne acquirer(const std::vector<std::string>& names,
+  [[nodiscard]] AcquireOne acquirer(const std::shared_ptr<PreparedLocks>& known,
                                     const std::string& id_suffix = {}) const;
 };
 

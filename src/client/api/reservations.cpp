@@ -56,7 +56,7 @@ Result<Reservations> end_reservations(const std::string& name,
 void LeaseSource::start_reserve(ReserveOptions options, std::stop_token stop,
                                 Completion<LockReservation> done, ReserveRules rules) const {
   const auto names = shuffled(names_to_reserve(options));
-  const AcquireOne acquire = acquirer(names, reserve_id_suffix(options));
+  const AcquireOne acquire = acquirer(prepare_locks(names), reserve_id_suffix(options));
   const ReserveRequest request{
       std::move(options), names,           with_command(context->who, "reserve"), acquire,
       std::move(stop),    std::move(rules)};

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "client/ops/several_locks.hpp"
 #include "os/alive.hpp"
@@ -29,8 +30,12 @@ struct SetRelease {
 
 class LeaseSetRequest final : public AsyncOperation {
  public:
-  LeaseSetRequest(Runtime& runtime, SeveralLocks locks, Completion<LeaseSet> done)
-      : runtime_(runtime), locks_(std::move(locks)), done_(std::move(done)) {
+  LeaseSetRequest(Runtime& runtime, SeveralLocks locks, ObserveOne observe,
+                  Completion<LeaseSet> done)
+      : runtime_(runtime),
+        locks_(std::move(locks)),
+        observe_(std::move(observe)),
+        done_(std::move(done)) {
     // All clients use the same order, so they cannot deadlock [Havender 1968].
     std::ranges::sort(locks_.names);
   }
@@ -53,22 +58,31 @@ class LeaseSetRequest final : public AsyncOperation {
     one.on_lost = [news = set_.news, name = one.name](const std::string& why) {
       news->lost(name + ": " + why);
     };
-    // The owner of a reservation may need the earlier locks before it can end the reservation.
-    if (!set_.members.empty()) {
-      one.on_wait = alive_.only([this, index = set_.members.size(),
-                                 report = std::move(one.on_wait)](const Waiting& waiting) {
-        if (waiting.kept_out) {
-          reserved_ = index;
-          over_.request_stop();
-        }
-        if (report) {
-          report(waiting);
-        }
-      });
-    }
+    one.on_wait = alive_.only([this, index = set_.members.size(), has_observed = false,
+                               report = std::move(one.on_wait)](const Waiting& waiting) mutable {
+      // The owner of a reservation may need the earlier locks before it can end the reservation.
+      if (waiting.kept_out && index > 0) {
+        reserved_ = index;
+        over_.request_stop();
+      } else if (!waiting.outage && !std::exchange(has_observed, true)) {
+        observe_locks_after(index);
+      }
+      if (report) {
+        report(waiting);
+      }
+    });
     locks_.acquire(
         std::move(one), over_.get_token(),
         alive_.only([this](Result<LeasePointer> lease) { on_outcome(std::move(lease)); }));
+  }
+
+  // The holder may have died with the later locks too. Their timeouts then pass during this wait,
+  // instead of one after the other.
+  void observe_locks_after(std::size_t index) {
+    observations_.clear();
+    for (std::size_t later = index + 1; later < locks_.names.size(); ++later) {
+      observations_.push_back(observe_(locks_.names[later]));
+    }
   }
 
   void on_outcome(Result<LeasePointer> lease) {
@@ -127,9 +141,11 @@ class LeaseSetRequest final : public AsyncOperation {
 
   Runtime& runtime_;
   SeveralLocks locks_;
+  ObserveOne observe_;
   Completion<LeaseSet> done_;
   const SteadyTime began_ = runtime_.steady_now();
   LeaseSet set_;
+  std::vector<OperationHandle> observations_;
   std::optional<std::size_t> reserved_;  // This lock is reserved for another client.
   std::stop_source over_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
@@ -143,8 +159,10 @@ bool LeaseSet::holds_all() const {
   return std::ranges::all_of(members, [](const Member& one) { return one.lease->holds(); });
 }
 
-OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks, Completion<LeaseSet> done) {
-  return start_operation<LeaseSetRequest>(runtime, std::move(locks), std::move(done));
+OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks, ObserveOne observe,
+                                Completion<LeaseSet> done) {
+  return start_operation<LeaseSetRequest>(runtime, std::move(locks), std::move(observe),
+                                          std::move(done));
 }
 
 // The last lock is sent first, because a client that waits for several requests them in order.

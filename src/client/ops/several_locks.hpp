@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -45,10 +46,13 @@ struct LeaseSet {
   [[nodiscard]] bool holds_all() const;
 };
 
+// Reads a lock, and keeps what it has seen of the holders for the next request for that lock.
+using ObserveOne = std::function<OperationHandle(const std::string& name)>;
+
 // Acquires all the locks or none. If one is lost while the client is waiting for another, the
 // client releases the rest and starts again.
 [[nodiscard]] OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks,
-                                              Completion<LeaseSet> done);
+                                              ObserveOne observe, Completion<LeaseSet> done);
 // Releases all members concurrently, within `limit`. The set must exist until `done` is called,
 // which happens at once if the set is empty. Any thread may call this.
 void release_members(LeaseSet& set, TimeLimit limit, Completion<void> done);

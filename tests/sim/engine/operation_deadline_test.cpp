@@ -94,7 +94,7 @@ TEST_F(SlowOperations, ALockCanBeReserved) {
   const LeaseSource source = new_client().lease_source();
   const ReserveRequest asked{.options = {.name = "a", .key = "key", .wait = 10min},
                              .names = {"a"},
-                             .acquire = source.acquirer({"a"})};
+                             .acquire = source.acquirer(source.prepare_locks({"a"}))};
   const auto reserved = source.engine->run<LockReservation>(
       [&](Engine& engine, auto done) { return start_reserve(engine, asked, std::move(done)); });
   EXPECT_TRUE(reserved) << reserved.error().text;

@@ -58,6 +58,39 @@ TEST_F(SeveralLocks, ASetIsLostWhenOneOfItsLocksIsBroken) {
   EXPECT_THAT(set.lease->loss(), testing::StartsWith("b: "));
 }
 
+TEST_F(SeveralLocks, ASetTakesOverAllLocksOfADeadHolderAfterOneTimeout) {
+  const std::vector<std::string> names{"a", "b", "c", "d", "e"};
+  for (const LeaseOptions& options :
+       {LeaseOptions{}, LeaseOptions{.wait = 1s}, LeaseOptions{.try_once = true}}) {
+    await(request_all(new_client(), {.timeout = 30s}, names)).process.kill();
+    advance(1min);
+    LeaseRequest& set = await(request_all(new_client(), options, names));
+    ASSERT_TRUE(set.lease) << set.why;
+    EXPECT_THAT(*set.took, IsBetween(30s, 32s));
+    EXPECT_TRUE(set.lease->release(1s));
+  }
+}
+
+TEST_F(SeveralLocks, ASetNeedsAtMostTwoTimeoutsIfTheHolderDiesDuringTheWait) {
+  const std::vector<std::string> names{"a", "b", "c", "d", "e"};
+  LeaseRequest& holder = await(request_all(new_client(), {.timeout = 30s}, names));
+  LeaseRequest& set = request_all(new_client(), {}, names);
+  advance(1min);
+  holder.process.kill();
+  ASSERT_TRUE(await(set).lease) << set.why;
+  EXPECT_LT(*set.took, 1min + 62s);
+}
+
+TEST_F(SeveralLocks, ASetLeavesALiveHolderAloneThatItSawWhileWaitingForADeadOne) {
+  hold({.name = "a", .timeout = 30s}).process.kill();
+  LeaseRequest& live = hold({.name = "b", .timeout = 10s});
+  const LeaseRequest& set = await(request_all(new_client(), {.wait = 2min}, {"a", "b"}));
+  EXPECT_EQ(set.error, Errc::held_by_other);
+  EXPECT_THAT(set.why, HasSubstr("lock b: "));
+  EXPECT_TRUE(live.lease->holds());
+  EXPECT_TRUE(live.losses.empty());
+}
+
 TEST_F(SeveralLocks, TheLocksOfAnAbandonedSetExpire) {
   LeaseRequest& set = await(request_all(new_client(), {.timeout = 30s}, {"a", "b"}));
   set.lease->abandon();
