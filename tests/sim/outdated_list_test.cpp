@@ -121,6 +121,34 @@ TEST_F(OutdatedList, AHostFollowsAMemberThatCanNoLongerBeginTheCurrentEpoch) {
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{3}, 1).value);
 }
 
+TEST_F(OutdatedList, AHostFindsAnotherVoterIfTheFirstOneStopsDuringTheSearch) {
+  for (int events = 1; events <= 200; ++events) {
+    SCOPED_TRACE("a voter stops after event " + std::to_string(events));
+    const Servers first = start_group(1);
+    const Servers second = start_servers(1);
+    Servers third = start_servers(4);
+    third.push_back(first[0]);
+    Host& host = add_host(first);
+    Process& earlier = start_process(host);
+    ASSERT_NE(acquire_and_release(earlier), 0U);
+    earlier.exit();
+    ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+    ASSERT_TRUE(run_reconfigure(start_process_that_stops(first[0], third), second, third, true));
+    second[0]->stop();
+    first[0]->start();
+
+    Process& client = start_process(host);
+    std::optional<std::uint64_t> token;
+    client.run([&] { token = acquire_and_release(client); });
+    int left = events;
+    ASSERT_TRUE(advance_until([&] { return token || --left <= 0; }));
+    third[0]->stop();
+    ASSERT_TRUE(advance_until([&] { return token.has_value(); }));
+    ASSERT_EQ(token, make_token(Epoch{3}, 2).value);
+    client.exit();
+  }
+}
+
 TEST_F(OutdatedList, AHostFollowsTwoMembersThatEachMissedTheStartOfAnEpoch) {
   const Servers first = start_group(1);
   const Servers second = start_servers(1);

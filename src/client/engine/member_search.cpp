@@ -122,7 +122,7 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
   const std::optional<Group>& group = servers_.group();
   const auto change = possibly_abandoned();
   auto id = group ? std::optional(group->id) : servers_.remembered_group();
-  auto least = group ? std::optional(group->epoch) : known_epoch_;
+  auto least = std::max(group ? std::optional(group->epoch) : known_epoch_, begun_epoch_);
   // A change that only its joining servers have entered leaves the previous epoch working.
   const bool precedes_change = change && found.active && found.proposed &&
                                epoch_after_change(found.proposed->epoch) == change->epoch;
@@ -144,7 +144,7 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
     return std::nullopt;
   }
   const Epoch epoch = found.proposed->epoch;
-  if (epoch < std::max(least.value_or(Epoch{0}), begun_epoch_)) {
+  if (least && epoch < *least) {
     return std::nullopt;
   }
   const bool is_later = group && epoch > group->epoch;
@@ -152,8 +152,8 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
   const bool has_begun_change = change && completion_.has_tried() && (!group || is_later) &&
                                 found.active && same_change(*found.proposed, *change);
   const bool replaces_stuck_server = is_last_lead || precedes_change || has_begun_change;
-  // Without a group, no votes have been counted, so a replacement that is stuck too can give way.
-  const bool leads_further = !group && change && (found.active || epoch > change->epoch);
+  // Without a group, no votes have been counted, so a replacement that is stuck or down gives way.
+  const bool leads_further = !group && (found.active || (change && epoch > change->epoch));
   const std::string recorded =
       recorded_address(found.active || !group ? *found.proposed : *group, found.incarnation);
   std::optional<std::size_t> chosen;
@@ -171,8 +171,9 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
       return answers || server.replacement ? std::nullopt : std::optional(index);
     }
     const bool is_stuck = replaces_stuck_server && servers_.assembly().is_between(index);
-    const bool is_free = (servers_.is_missing(index) || is_stuck) && !server.replacement &&
-                         (server.member.empty() || is_later || (is_stuck && leads_further));
+    const bool is_free =
+        (servers_.is_missing(index) || is_stuck) && !server.replacement &&
+        (server.member.empty() || is_later || (leads_further && (is_stuck || server.state.down)));
     if (is_free && (server.state.shown == recorded || (least && !chosen))) {
       chosen = index;
     }

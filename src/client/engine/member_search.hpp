@@ -56,7 +56,7 @@ class MemberSearch {
   const ChangeCompletion& completion_;
   std::vector<ServerEntry> listed_;
   std::optional<Epoch> known_epoch_;
-  Epoch begun_epoch_{0};  // The search has reported a server that votes in this epoch.
+  std::optional<Epoch> begun_epoch_;  // The search has reported a server that votes in this epoch.
   bool has_replaced_addresses_;
   std::vector<ServerEntry> known_addresses_;
   AddressSearch probes_;
