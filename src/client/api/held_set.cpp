@@ -109,27 +109,18 @@ class HeldSet final : public AsyncLease {
   AsyncLease& first_;
 };
 
-// The tokens and tickets in `known` stay, because this process may not have saved its newest ones.
-void add_sightings(std::optional<SeenLock>& known, SeenLock seen) {
-  if (known && known->group == seen.group) {
-    known->sights = std::move(seen.sights);
-    known->earliest = std::move(seen.earliest);
-  } else {
-    known = std::move(seen);
-  }
-}
-
 // A failed read only costs time, and the request for that lock reports any lasting error.
 ObserveOne holder_observer(Engine& engine, const std::shared_ptr<PreparedLocks>& known) {
   return [&engine, known](const std::string& name) -> OperationHandle {
     if (!known->at(name)) {
       return nullptr;
     }
-    return start_observation(engine, name, [known, name](Result<SeenLock> seen) {
-      if (seen) {
-        add_sightings(known->at(name)->seen, std::move(*seen));
-      }
-    });
+    return start_observation(engine, name, known->at(name)->seen,
+                             [known, name](Result<SeenLock> seen) {
+                               if (seen) {
+                                 known->at(name)->seen = std::move(*seen);
+                               }
+                             });
   };
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "client/engine/async_operation.hpp"
 #include "client/engine/engine.hpp"
@@ -75,6 +76,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void drop_driver();
   // Saves what the driver has seen of the lock, for later calls on this host.
   void remember_seen();
+  // Gives the next driver these observations instead of the saved ones.
+  void set_seen(std::optional<SeenLock> seen) { seen_ = std::move(seen); }
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] Engine& engine() const { return engine_; }

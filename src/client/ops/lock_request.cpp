@@ -17,6 +17,7 @@ LeasePreparation prepare_lease(Engine& engine, const LeaseContext& context,
                             .seen_file = key_file_name(options.name)};
   prepared.seen =
       engine.seen().find(prepared.seen_file, context.client.memory, engine.runtime().steady_now());
+  prepared.has_saved_state = prepared.seen.has_value();
   if (options.work) {
     engine.runtime().host_state().mark_holder(context.client.paths.state_dir, prepared.client,
                                               *options.work);
@@ -46,7 +47,12 @@ LockRequest make_lock_request(Engine& engine, const LeaseContext& context,
                 .command = context.command},
       .seen = std::move(preparation.seen)};
   auto facts = std::make_shared<LeaseFacts>(engine.runtime(), options.on_lost);
-  return {engine, std::move(options), std::move(job), std::move(prepared), std::move(facts)};
+  return {engine,
+          std::move(options),
+          std::move(job),
+          std::move(prepared),
+          preparation.has_saved_state,
+          std::move(facts)};
 }
 
 // Servers that have left a renewal unanswered have already used part of their time.

@@ -35,6 +35,7 @@ struct LeasePreparation {
   ClientId client;
   std::string seen_file;  // The name under which this host saves what it has seen of the lock.
   std::optional<SeenLock> seen;
+  bool has_saved_state = false;  // Otherwise `seen` is empty, or comes from this call.
 };
 
 // Also marks the holder on this host if `options` say where its work runs.
@@ -62,6 +63,7 @@ struct LockRequest {
   LeaseOptions options;
   JobOptions job;
   LockDriverOptions prepared;
+  bool has_saved_state;                  // This host had saved state for the lock before the call.
   std::shared_ptr<LeaseFacts> facts;     // It exists in every phase except `closed`.
   std::unique_ptr<LockDriver> driver{};  // It exists in the phases that has_driver() lists.
   std::weak_ptr<void> keeper{};          // A posted task uses this to keep all the parts alive.

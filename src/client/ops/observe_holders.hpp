@@ -1,8 +1,9 @@
-// Reads a lock once, so that a later request can count its holders' silence from this moment.
+// Reads a lock, so that a later request can count its holders' silence from this moment.
 //
 // Threads: the event loop's.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "client/engine/async_operation.hpp"
@@ -10,8 +11,9 @@
 
 namespace dexlock {
 
-// Returns what this host has seen of the lock, including this read, and changes nothing.
+// Returns `earlier` together with what the read shows. It changes nothing, and saves nothing.
 [[nodiscard]] OperationHandle start_observation(Engine& engine, std::string name,
+                                                std::optional<SeenLock> earlier,
                                                 Completion<SeenLock> done);
 
 }  // namespace dexlock

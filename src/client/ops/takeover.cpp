@@ -211,7 +211,7 @@ void Takeover::extend_single_try(const Record& record, const std::string& why) {
 
 // A host with saved state adds up its observations over several calls, so its limit stays strict.
 void Takeover::extend_short_wait(const Record& record) {
-  if (!request_.options.wait || request_.options.try_once || request_.prepared.seen ||
+  if (!request_.options.wait || request_.options.try_once || request_.has_saved_state ||
       !only_holders_block(record) || queue_ != Queue::open ||
       std::exchange(checked_for_wait_, true) ||
       wait_.time_left() >= time_to_take_over(record, request_.runtime)) {
@@ -228,7 +228,7 @@ void Takeover::suspend_limits(const Record& record) {
   presumed_dead_ = holder_tokens(record);
   states_when_quiet_ = request_.session().states();
   request_.driver->set_waiting_max(std::nullopt);
-  if (request_.options.wait && !request_.prepared.seen) {
+  if (request_.options.wait && !request_.has_saved_state) {
     wait_.set_limit(std::max(wait_.time_left(), time_to_take_over(record, request_.runtime)));
   }
 }

@@ -71,6 +71,37 @@ TEST_F(SeveralLocks, ASetTakesOverAllLocksOfADeadHolderAfterOneTimeout) {
   }
 }
 
+TEST_F(SeveralLocks, ASetCountsTheSilenceOnAServerThatMissedTheGrants) {
+  const std::vector<std::string> names{"a", "b", "c", "d", "e", "f", "g", "h"};
+  servers[0]->stop();
+  await(request_all(new_client(), {.timeout = 30s}, names)).process.kill();
+  servers[0]->start();
+  servers[2]->stop();
+  LeaseRequest& set = await(request_all(new_client(), {}, names));
+  ASSERT_TRUE(set.lease) << set.why;
+  EXPECT_THAT(*set.took, IsBetween(30s, 32s));
+}
+
+TEST_F(SeveralLocks, ASetKeepsItsCountWhenItHasToWaitForTheNextLockToo) {
+  await(request_all(new_client(), {.timeout = 30s}, {"b", "c", "d", "e"})).process.kill();
+  LeaseRequest& live = hold({.name = "a"});
+  LeaseRequest& set = request_all(new_client(), {}, {"a", "b", "c", "d", "e"});
+  advance(10s);
+  EXPECT_TRUE(live.lease->release(1s));
+  ASSERT_TRUE(await(set).lease) << set.why;
+  EXPECT_THAT(*set.took, IsBetween(30s, 32s));
+}
+
+TEST_F(SeveralLocks, AHostWithoutSavedStateWaitsPastItsLimitForALaterLocksDeadHolder) {
+  hold({.name = "b", .timeout = 1min}).process.kill();
+  advance(2min);
+  LeaseRequest& live = hold({.name = "a"});
+  LeaseRequest& set = request_all(new_client(), {.wait = 20s}, {"a", "b"});
+  advance(2s);
+  EXPECT_TRUE(live.lease->release(1s));
+  EXPECT_TRUE(await(set).lease) << set.why;
+}
+
 TEST_F(SeveralLocks, ASetNeedsAtMostTwoTimeoutsIfTheHolderDiesDuringTheWait) {
   const std::vector<std::string> names{"a", "b", "c", "d", "e"};
   LeaseRequest& holder = await(request_all(new_client(), {.timeout = 30s}, names));
