@@ -171,9 +171,10 @@ std::optional<std::size_t> MemberSearch::place_for(const ServerIdentity& found) 
       return answers || server.replacement ? std::nullopt : std::optional(index);
     }
     const bool is_stuck = replaces_stuck_server && servers_.assembly().is_between(index);
-    const bool is_free =
-        (servers_.is_missing(index) || is_stuck) && !server.replacement &&
-        (server.member.empty() || is_later || (leads_further && (is_stuck || server.state.down)));
+    // A server that is down no longer shows its change, so only `begun_epoch_` limits the epoch.
+    const bool may_give_way = is_stuck || (server.state.down && begun_epoch_);
+    const bool is_free = (servers_.is_missing(index) || is_stuck) && !server.replacement &&
+                         (server.member.empty() || is_later || (leads_further && may_give_way));
     if (is_free && (server.state.shown == recorded || (least && !chosen))) {
       chosen = index;
     }
