@@ -1,12 +1,16 @@
 #include "sim/judge/abandonment_judge.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 
 void AbandonmentJudge::on_request(const Ticket& asker) {
   clients_[asker.proposer] = asker.claim.client;
   withdrawn_.erase(asker.claim.client);
+  removals_.erase(asker.claim.client);
 }
 
 void AbandonmentJudge::on_ticket(const Ticket& ticket) {
@@ -15,11 +19,44 @@ void AbandonmentJudge::on_ticket(const Ticket& ticket) {
   }
 }
 
+void AbandonmentJudge::on_ticket_removed(const ClientId& client, std::size_t member,
+                                         std::size_t members, const Ballot& promised) {
+  Removal& removal = removals_[client];
+  if (!removal.has_majority) {
+    removal.members.insert(member);
+    removal.promised = std::max(removal.promised, promised);
+    removal.has_majority = removal.members.size() >= majority(members);
+  }
+  if (settle(client, removal)) {
+    removals_.erase(client);
+  }
+}
+
+// A client that a value lists after its removal has the lock, and has to release it.
+bool AbandonmentJudge::settle(const ClientId& client, const Removal& removal) {
+  if (!removal.has_majority || chosen_holders_.contains(client)) {
+    return removal.has_majority;
+  }
+  if (chosen_at_ < removal.promised) {
+    return false;
+  }
+  withdrawn_.insert(client);
+  return true;
+}
+
 void AbandonmentJudge::on_chosen(const Ballot& ballot, const Record& value) {
   has_record_ = true;
   const auto proposer = clients_.find(ballot.proposer);
   if (ballot.fast == 0 && proposer != clients_.end() && value.find(proposer->second) == nullptr) {
     withdrawn_.insert(proposer->second);
+  }
+  if (ballot >= chosen_at_) {
+    chosen_at_ = ballot;
+    chosen_holders_.clear();
+    for (const Holder& holder : value.holders) {
+      chosen_holders_.insert(holder.client);
+    }
+    std::erase_if(removals_, [this](const auto& one) { return settle(one.first, one.second); });
   }
 }
 

@@ -3,10 +3,12 @@
 //
 // A client cannot prevent a grant that comes after its own release has been chosen, through a
 // ticket that a server has kept or a fast request that was delayed. Such a grant is not reported.
+// A waiter may also leave without a write, once another client's value has made its removal final.
 //
 // Threads: none.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,6 +31,9 @@ class AbandonmentJudge {
   void on_request(const Ticket& asker);  // A client has sent a fast request.
   // A ticket is a new request only once, although a link may send it to a slow server much later.
   void on_ticket(const Ticket& ticket);
+  // One of `members` servers has removed the client's ticket, and had promised `promised` then.
+  void on_ticket_removed(const ClientId& client, std::size_t member, std::size_t members,
+                         const Ballot& promised);
   void on_chosen(const Ballot& ballot, const Record& value);
   void on_record_removed() { has_record_ = false; }  // The latest chosen value is gone.
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
@@ -43,9 +48,21 @@ class AbandonmentJudge {
     Nanoseconds at;
   };
 
+  struct Removal {
+    std::set<std::size_t> members;
+    Ballot promised{};  // This is the highest promise among the first majority of them.
+    bool has_majority = false;
+  };
+
+  // Returns true if the latest chosen value decides whether the client has left.
+  bool settle(const ClientId& client, const Removal& removal);
+
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
   std::set<std::pair<ClientId, std::uint32_t>> tickets_;  // The number is the ticket's refresh.
+  std::map<ClientId, Removal> removals_;
+  Ballot chosen_at_{};
+  std::set<ClientId> chosen_holders_;
   std::set<ClientId> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
   bool has_record_ = false;

@@ -52,6 +52,11 @@ void RegisterCheckers::on_received(const Peer& peer, const SentRequest& sent,
   proposals_.on_received(peer, sent, answer, all_.now());
 }
 
+void RegisterCheckers::on_ticket_removed(const Peer& peer, const Ticket& ticket,
+                                         const Ballot& promised) {
+  lock_.abandoned.on_ticket_removed(ticket.claim.client, peer.member, peer.members, promised);
+}
+
 bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const Record& value) {
   const Nanoseconds now = all_.now();
   queue.on_vote(value, now);

@@ -63,6 +63,10 @@ void ServerObserver::on_answer(const KeyRequest& asked, const Answer& answer) {
   RegisterCheckers& checkers = checkers_for(asked.where, asked.key);
   if (const auto* post = std::get_if<Post>(&asked.request)) {
     checkers.queue.on_posted(member_, post->ticket, post->remove, sim_.now());
+    if (post->remove) {
+      checkers.on_ticket_removed(sim_.checkers.peer_at(asked.where), post->ticket,
+                                 answer.state.promised);
+    }
     return;
   }
   const State& state = answer.state;
