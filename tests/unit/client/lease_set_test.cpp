@@ -44,16 +44,17 @@ struct LeaseSetTest : ::testing::Test {
   }
 
   void acquire() {
-    const auto request =
-        start_lease_set(runtime,
-                        {{.on_lost = [this](const std::string& why) { losses.push_back(why); }},
-                         {"c", "a", "b"},
-                         std::bind_front(&LeaseSetTest::acquire_one, this),
-                         {}},
-                        [this](Result<LeaseSet> held) {
-                          set = lease_of_set(SharedEngine::of(ClientContext::load().value()),
-                                             std::move(held).value(), "c");
-                        });
+    const auto request = start_lease_set(
+        runtime,
+        {{.on_lost = [this](const std::string& why) { losses.push_back(why); }},
+         {"c", "a", "b"},
+         std::bind_front(&LeaseSetTest::acquire_one, this),
+         {}},
+        [](const std::string&) { return OperationHandle(); },
+        [this](Result<LeaseSet> held) {
+          set = lease_of_set(SharedEngine::of(ClientContext::load().value()),
+                             std::move(held).value(), "c");
+        });
     runtime.run_until([] { return false; });
   }
 
