@@ -390,6 +390,8 @@ running_again() {
   [[ $(ps -o stat= -p "$1") != T* ]]
 }
 
+# The command ignores SIGTERM, so it must be killed in the last 0.2 seconds of the stop timeout.
+# bats test_tags=timed
 @test "a process whose first thread has ended while another works on is no dead process" {
   needs_linux "a subreaper, because /proc hides the environment of such a process"
   cat >threads.c <<'EOF'
