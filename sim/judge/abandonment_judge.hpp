@@ -2,7 +2,7 @@
 // ("abandoned"). That client must be alive, or have exited with every release confirmed.
 //
 // A client cannot prevent a grant that comes after its own release has been chosen, through a
-// ticket that a server has kept or a fast request that was delayed. Such a grant is not reported.
+// ticket that a server has kept or a fast request that was delayed. One such grant is excused.
 // A waiter may also leave without a write, once another client's value has made its removal final.
 //
 // Threads: none.
@@ -31,9 +31,9 @@ class AbandonmentJudge {
   void on_request(const Ticket& asker);  // A client has sent a fast request.
   // A ticket is a new request only once, although a link may send it to a slow server much later.
   void on_ticket(const Ticket& ticket);
-  // One of `members` servers has removed the client's ticket, and had promised `promised` then.
-  void on_ticket_removed(const ClientId& client, std::size_t member, std::size_t members,
-                         const Ballot& promised);
+  // One of the epoch's `members` has removed the client's ticket, and had promised `promised` then.
+  void on_ticket_removed(const ClientId& client, Epoch epoch, std::size_t member,
+                         std::size_t members, const Ballot& promised);
   void on_chosen(const Ballot& ballot, const Record& value);
   void on_record_removed() { has_record_ = false; }  // The latest chosen value is gone.
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
@@ -49,13 +49,14 @@ class AbandonmentJudge {
   };
 
   struct Removal {
-    std::set<std::size_t> members;
+    std::map<Epoch, std::set<std::size_t>> members;
     Ballot promised{};  // This is the highest promise among the first majority of them.
     bool has_majority = false;
   };
 
   // Returns true if the latest chosen value decides whether the client has left.
   bool settle(const ClientId& client, const Removal& removal);
+  [[nodiscard]] bool is_excused(const ClientId& client) const;
 
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
@@ -63,7 +64,8 @@ class AbandonmentJudge {
   std::map<ClientId, Removal> removals_;
   Ballot chosen_at_{};
   std::set<ClientId> chosen_holders_;
-  std::set<ClientId> withdrawn_;
+  // These clients have withdrawn, and have received these grants since.
+  std::map<ClientId, std::set<FencingToken>> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
   bool has_record_ = false;
 };

@@ -52,9 +52,10 @@ void RegisterCheckers::on_received(const Peer& peer, const SentRequest& sent,
   proposals_.on_received(peer, sent, answer, all_.now());
 }
 
-void RegisterCheckers::on_ticket_removed(const Peer& peer, const Ticket& ticket,
+void RegisterCheckers::on_ticket_removed(const Peer& peer, Epoch epoch, const Ticket& ticket,
                                          const Ballot& promised) {
-  lock_.abandoned.on_ticket_removed(ticket.claim.client, peer.member, peer.members, promised);
+  lock_.abandoned.on_ticket_removed(ticket.claim.client, epoch, peer.member, peer.members,
+                                    promised);
 }
 
 bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const Record& value) {

@@ -46,7 +46,8 @@ class RegisterCheckers {
   // A member has applied `request`, and now has `durable`.
   void on_applied(std::size_t member, const Request& request, const Step& step,
                   const Durable& durable);
-  void on_ticket_removed(const Peer& peer, const Ticket& ticket, const Ballot& promised);
+  void on_ticket_removed(const Peer& peer, Epoch epoch, const Ticket& ticket,
+                         const Ballot& promised);
   // A member has pruned its record, which was `durable`.
   void on_removed(std::size_t member, const Durable& durable);
   // A member has accepted `value`. Returns true if that made it chosen.

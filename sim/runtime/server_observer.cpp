@@ -64,8 +64,8 @@ void ServerObserver::on_answer(const KeyRequest& asked, const Answer& answer) {
   if (const auto* post = std::get_if<Post>(&asked.request)) {
     checkers.queue.on_posted(member_, post->ticket, post->remove, sim_.now());
     if (post->remove) {
-      checkers.on_ticket_removed(sim_.checkers.peer_at(asked.where), post->ticket,
-                                 answer.state.promised);
+      checkers.on_ticket_removed(sim_.checkers.peer_at(asked.where), asked.where.epoch,
+                                 post->ticket, answer.state.promised);
     }
     return;
   }
