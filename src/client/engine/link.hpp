@@ -134,6 +134,8 @@ class Link {
   virtual bool on_overdue() { return true; }
   // Returns true if the latest handshake belongs to a connection from the pool.
   [[nodiscard]] virtual bool is_from_pool() const { return false; }
+  // Returns true if the link is known to be down because the other side closed the connection.
+  [[nodiscard]] virtual bool was_reset() const { return false; }
   // For a message that says that nothing has greeted yet: what came instead, and where to look.
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }
   // Returns a line for the inspection commands if the server answers but is blocking all locks.

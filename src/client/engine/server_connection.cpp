@@ -82,7 +82,8 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
 void ServerConnection::on_link_down(std::uint64_t link_id, Error why) {
   const bool is_current = state_.link_id == link_id;
   if (is_current && !state_.connected &&
-      is_quick_error(settings_.runtime.steady_now() - state_.opened, {}) &&
+      (is_quick_error(settings_.runtime.steady_now() - state_.opened, {}) ||
+       state_.link->was_reset()) &&
       take_second_chance(why)) {
     state_.link->close();
     state_.retry_cause = std::move(why);

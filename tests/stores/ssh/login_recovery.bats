@@ -59,6 +59,20 @@ network() {
 }
 
 # bats test_tags=timed
+@test "a single try survives a slow login whose connection is cut" {
+  write_conf "$DEXLOCK_CONF" s1
+  cat >cut_once <<END
+[ -e '$PWD/was_cut' ] && exec /bin/sh '$SSHD_DIR/1/login'
+: >'$PWD/was_cut'
+sleep 2.5
+kill -KILL \$PPID
+END
+  force_command /bin/sh "$PWD/cut_once"
+  DEXLOCK_KEEPER_IDLE=0 within 60 dex-lock run --try job -- true
+  [ -e was_cut ]
+}
+
+# bats test_tags=timed
 @test "the first job after the repair of an account works" {
   force_command /usr/sbin/nologin
   run ! within 60 dex-lock run --try job -- true

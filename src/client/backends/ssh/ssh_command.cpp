@@ -90,6 +90,10 @@ struct Row {
   std::string_view remedy;  // {by_hand}, {forget_key}, {host}, {port}, {user}
 };
 
+constexpr std::array<std::string_view, 5> kClosedTexts{
+    "Connection closed by", "Connection reset by", "closed by remote host", "Broken pipe",
+    "kex_exchange_identification"};
+
 constexpr Row kRows[] = {
     {{"HOST IDENTIFICATION HAS CHANGED", "has changed and you have requested strict"},
      Errc::bad_config,
@@ -158,10 +162,7 @@ constexpr Row kRows[] = {
      Errc::no_quorum,
      "there is no network route to it",
      "check this machine's network and routes, and that {host} is up"},
-    {{"Connection closed by", "Connection reset by", "closed by remote host", "Broken pipe",
-      "kex_exchange_identification"},
-     Errc::no_quorum,
-     "it closed the connection",
+    {kClosedTexts, Errc::no_quorum, "it closed the connection",
      "check the sshd log on {host}; common causes are MaxStartups, PerSourcePenalties, a reboot, "
      "or a firewall"},
 };
@@ -523,6 +524,14 @@ Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::strin
 
 bool is_ssh_timeout(std::string_view error_text) {
   return error_text.contains("timed out") || error_text.contains("Timeout, server");
+}
+
+// A proxy closes its pipe for any reason, which may be a timeout of its own.
+bool is_ssh_reset(const ProcessEnd& end) {
+  const std::string_view text = after_login(end.error_text);
+  const auto has = [text](std::string_view words) { return text.contains(words); };
+  return end.exit_status == kSshOwnFailure && !is_ssh_timeout(text) && !has("UNKNOWN port 65535") &&
+         std::ranges::any_of(kClosedTexts, has);
 }
 
 LoginRefusal login_refusal(std::string_view error_text) {

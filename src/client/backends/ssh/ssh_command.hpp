@@ -85,6 +85,9 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
 // Returns true if ssh's error output says that one of its time limits has passed.
 [[nodiscard]] bool is_ssh_timeout(std::string_view error_text);
 
+// Returns true if ssh has ended because its connection to the server was closed or reset.
+[[nodiscard]] bool is_ssh_reset(const ProcessEnd& end);
+
 // One line that names the server, the reason and the remedy. bad_config: somebody has to change
 // something first (host key, login, name, options, no shell). no_quorum: this server cannot be
 // reached or does not serve now, another try may succeed. `printed`: the last line that came from

@@ -109,6 +109,7 @@ class SshLink final : public ConversationLink {
   ~SshLink() override { close(); }
 
   bool is_from_pool() const override { return is_from_pool_; }
+  bool was_reset() const override { return was_reset_; }
 
   void open() override {
     close();
@@ -341,7 +342,7 @@ class SshLink final : public ConversationLink {
     finder_.emplace(options_.target.shown);
     started_ = boot_seconds();
     before_ = {};
-    is_from_pool_ = false;
+    is_from_pool_ = was_reset_ = false;
     const auto on_not_started = [this](const Result<LoginDecision>& paused) {
       fall_back_or_fail(
           paused ? explain_login_pause(options_.target, paused->error_text,
@@ -535,6 +536,7 @@ class SshLink final : public ConversationLink {
 
   void on_end(const ProcessEnd& end) {
     const bool has_output = race_->leader().has_output();
+    was_reset_ = is_ssh_reset(end);
     Error why = explain_ssh_end(options_.target, end,
                                 conversation_ ? "" : std::string_view(finder_->last_noise()));
     // The remote command prints an empty line, and then exits silently if it cannot run dd.
@@ -562,6 +564,7 @@ class SshLink final : public ConversationLink {
 
   SshLinkOptions options_;
   bool is_from_pool_ = false;
+  bool was_reset_ = false;
   ConnectionPurpose purpose_;
   ReusableConnections reusable_;
   bool is_unchecked_ = false;  // The connection was chosen without regard to age and destination.

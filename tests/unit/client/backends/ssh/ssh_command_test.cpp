@@ -270,6 +270,18 @@ TEST(ExplainSshEnd, AUserIdWithoutAnAccountMustBeCorrected) {
   EXPECT_NE(error.text.find("add this user ID to /etc/passwd"), std::string::npos);
 }
 
+TEST(SshReset, IsNotATimeoutOrTheEndOfAProxy) {
+  const auto is_reset = [](const char* text, int status = 255) {
+    return is_ssh_reset({.exit_status = status, .error_text = text, .why = {}});
+  };
+  EXPECT_TRUE(is_reset("Connection reset by ::1 port 22"));
+  EXPECT_TRUE(is_reset("Authenticated to a\nclient_loop: send disconnect: Broken pipe"));
+  EXPECT_FALSE(is_reset("Authenticated to a\nsh: write error: Broken pipe", 1));
+  EXPECT_FALSE(is_reset("ssh: connect to host a port 22: No route to host"));
+  EXPECT_FALSE(is_reset("kex_exchange_identification: read: Connection timed out"));
+  EXPECT_FALSE(is_reset("No route to host\nConnection closed by UNKNOWN port 65535"));
+}
+
 TEST(ExplainSshEnd, PassesNothingOnThatATerminalObeys) {
   std::string hostile = "\x1b]0;title\x07\x1b[31m{0}{nothing}\xff\xfe ";
   hostile += std::string(4000, 'x');
