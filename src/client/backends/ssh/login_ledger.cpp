@@ -45,7 +45,7 @@ std::optional<LoginTime> written_at(const fs::path& file) {
   return login_clock() - std::chrono::duration_cast<LoginTime>(time - written);
 }
 
-// Version 0.6.0 shares this format. Only it uses the repeated time and the empty field.
+// Version 0.6.0 shares this format. Only it uses the empty field.
 std::string budget_text(const LoginBudget& budget) {
   std::ostringstream text;
   text.imbue(std::locale::classic());
@@ -59,8 +59,8 @@ std::string budget_text(const LoginBudget& budget) {
   }
   for (const auto& [credentials, refusal] : budget.refused) {
     text << "refused " << std::quoted(credentials) << ' ' << refusal.count << ' '
-         << refusal.charge.count() << ' ' << refusal.at.count() << ' ' << refusal.at.count() << ' '
-         << std::quoted(refusal.error_text) << '\n';
+         << refusal.charge.count() << ' ' << refusal.began.count() << ' ' << refusal.at.count()
+         << ' ' << std::quoted(refusal.error_text) << '\n';
   }
   // Versions up to 0.7.0 read these lines as refusals of credentials that no caller has.
   for (const auto& [credentials, at] : budget.accepted_at) {
@@ -98,8 +98,7 @@ LoginBudget parse_budget(const std::string& text, LoginTime now) {
       budget.pending[key] = {word(), word(), time(now + kSoon), time(kLongest), number(1) == 1};
       word();
     } else {
-      budget.refused[key] = {count(), time(kSoon), std::max({time(now + kSoon), time(now + kSoon)}),
-                             word()};
+      budget.refused[key] = {count(), time(kSoon), time(now + kSoon), time(now + kSoon), word()};
     }
     if (kind == "accepted") {
       const LoginBudget::Refusal line = budget.refused.extract(key).mapped();
@@ -151,7 +150,7 @@ LoginDecision LoginLedger::request(PendingLogin login, LoginCaller caller, Uniqu
   if (const auto refused = budget_.refused.find(login.credentials);
       refused != budget_.refused.end()) {
     caller.has_new_key = std::ranges::any_of(
-        keys_, [&](const fs::path& key) { return written_at(key) > refused->second.at; });
+        keys_, [&](const fs::path& key) { return written_at(key) > refused->second.began; });
   }
   const std::string id = random_hex(kLoginIdBytes);
   login.began = login_clock();

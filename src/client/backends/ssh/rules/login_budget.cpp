@@ -165,10 +165,14 @@ void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime 
   } else if (outcome == handshake_refused || outcome == credentials_refused) {
     Refusal& refusal = refused[login.credentials];
     refusal = {refusal.count + 1, outcome == handshake_refused ? kConnectionCharge : kKeyCharge,
-               std::max(refusal.at, at), std::string(error_text)};
+               std::max(refusal.began, login.began), std::max(refusal.at, at),
+               std::string(error_text)};
     charge += refusal.charge;
   } else if (outcome == failed) {
-    refused[login.credentials].at = at;  // It may have been a refusal, but it starts no pause.
+    // It may have been a refusal, but it starts no pause.
+    Refusal& refusal = refused[login.credentials];
+    refusal.began = std::max(refusal.began, login.began);
+    refusal.at = at;
     charge += kKeyCharge;
   }
   paid_at = std::max(paid_at, std::min(std::max(paid_at, at) + charge, at + kToleratedDebt));

@@ -51,7 +51,7 @@ struct LoginCaller {
   bool is_holder = false;
   bool has_open_login = false;
   bool was_refused = false;  // This very caller has been refused.
-  bool has_new_key = false;  // A key file has changed since the last refusal.
+  bool has_new_key = false;  // A key file has changed since the last refused login began.
 };
 
 struct LoginDecision {
@@ -67,6 +67,7 @@ struct LoginBudget {
   struct Refusal {
     std::int64_t count = 0;
     LoginTime charge{};
+    LoginTime began{};  // The latest refused login read its key then.
     LoginTime at{};
     std::string error_text{};
   };

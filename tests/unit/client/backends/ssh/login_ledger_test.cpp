@@ -10,6 +10,7 @@
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/backends/ssh/ssh_settings.hpp"
 #include "client/host/state_file.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock::login_ledger_test {
 namespace {
@@ -71,6 +72,16 @@ TEST_F(LoginLedgerTest, AKeyFromThePastOrTheFutureDoesNotEndThePause) {
     fs::last_write_time(key, fs::file_time_type::clock::now() + std::chrono::hours(hours));
     EXPECT_EQ(ask(first).kind, Kind::paused);
   }
+}
+
+TEST_F(LoginLedgerTest, AKeyThatIsWrittenDuringARefusedLoginEndsThePause) {
+  const LoginTime began = std::chrono::floor<LoginTime>(now().boot) - std::chrono::seconds(10);
+  std::ofstream(key) << "key";
+  fs::last_write_time(key, fs::file_time_type::clock::now() - std::chrono::seconds(5));
+  LoginLedger(file, {}).record({.began = began}, kRefusal);
+  ASSERT_EQ(ask(first).kind, Kind::proceed);
+  report_login(first, kRefusal);
+  EXPECT_EQ(ask(first).kind, Kind::paused);
 }
 
 TEST_F(LoginLedgerTest, ADamagedFileDoesNotPreventALogin) {
