@@ -58,18 +58,33 @@ network() {
   wait_for 60 test ! -e "$SSHD_DIR/$2/$1"
 }
 
-# bats test_tags=timed
-@test "a single try survives a slow login whose connection is cut" {
-  write_conf "$DEXLOCK_CONF" s1
-  cat >cut_once <<END
-[ -e '$PWD/was_cut' ] && exec /bin/sh '$SSHD_DIR/1/login'
-: >'$PWD/was_cut'
+# The next COUNT logins print a line, stall for longer than a quick error may take, and lose their connections.
+cut_slow_logins() {
+  : >cuts
+  cat >cut <<END
+[ "\$(wc -l <'$PWD/cuts')" -ge $1 ] && exec /bin/sh '$SSHD_DIR/1/login'
+echo | tee -a '$PWD/cuts'
 sleep 2.5
 kill -KILL \$PPID
 END
-  force_command /bin/sh "$PWD/cut_once"
-  DEXLOCK_KEEPER_IDLE=0 within 60 dex-lock run --try job -- true
-  [ -e was_cut ]
+  force_command /bin/sh "$PWD/cut"
+}
+
+# bats test_tags=timed
+@test "a single try survives a slow login whose connection is cut" {
+  for idle in 0 60; do
+    cut_slow_logins 1
+    DEXLOCK_KEEPER_IDLE=$idle within 60 dex-lock run --try job -- true
+    [ -s cuts ]
+  done
+}
+
+# bats test_tags=timed
+@test "a single try gives up if its second login is cut too" {
+  cut_slow_logins 9
+  run ! within 60 dex-lock run --try job -- true
+  [[ $output == *"too few lock servers"* ]]
+  [ "$(wc -l <cuts)" -eq 2 ]
 }
 
 # bats test_tags=timed

@@ -526,12 +526,12 @@ bool is_ssh_timeout(std::string_view error_text) {
   return error_text.contains("timed out") || error_text.contains("Timeout, server");
 }
 
-// A proxy closes its pipe for any reason, which may be a timeout of its own.
-bool is_ssh_reset(const ProcessEnd& end) {
+// A shared login ends without a message. A proxy may close its pipe after a timeout of its own.
+bool is_ssh_reset(const ProcessEnd& end, bool has_output) {
   const std::string_view text = after_login(end.error_text);
   const auto has = [text](std::string_view words) { return text.contains(words); };
-  return end.exit_status == kSshOwnFailure && !is_ssh_timeout(text) && !has("UNKNOWN port 65535") &&
-         std::ranges::any_of(kClosedTexts, has);
+  return end.exit_status == kSshOwnFailure && !is_ssh_timeout(text) &&
+         (has_output || (std::ranges::any_of(kClosedTexts, has) && !has("UNKNOWN port 65535")));
 }
 
 LoginRefusal login_refusal(std::string_view error_text) {

@@ -86,7 +86,7 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
 [[nodiscard]] bool is_ssh_timeout(std::string_view error_text);
 
 // Returns true if ssh has ended because its connection to the server was closed or reset.
-[[nodiscard]] bool is_ssh_reset(const ProcessEnd& end);
+[[nodiscard]] bool is_ssh_reset(const ProcessEnd& end, bool has_output);
 
 // One line that names the server, the reason and the remedy. bad_config: somebody has to change
 // something first (host key, login, name, options, no shell). no_quorum: this server cannot be

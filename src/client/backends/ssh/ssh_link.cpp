@@ -536,7 +536,7 @@ class SshLink final : public ConversationLink {
 
   void on_end(const ProcessEnd& end) {
     const bool has_output = race_->leader().has_output();
-    was_reset_ = is_ssh_reset(end);
+    was_reset_ = is_ssh_reset(end, has_output);
     Error why = explain_ssh_end(options_.target, end,
                                 conversation_ ? "" : std::string_view(finder_->last_noise()));
     // The remote command prints an empty line, and then exits silently if it cannot run dd.

@@ -271,9 +271,10 @@ TEST(ExplainSshEnd, AUserIdWithoutAnAccountMustBeCorrected) {
 }
 
 TEST(SshReset, IsNotATimeoutOrTheEndOfAProxy) {
-  const auto is_reset = [](const char* text, int status = 255) {
-    return is_ssh_reset({.exit_status = status, .error_text = text, .why = {}});
+  const auto is_reset = [](const char* text, int status = 255, bool has_output = false) {
+    return is_ssh_reset({.exit_status = status, .error_text = text, .why = {}}, has_output);
   };
+  EXPECT_TRUE(is_reset("", 255, true));
   EXPECT_TRUE(is_reset("Connection reset by ::1 port 22"));
   EXPECT_TRUE(is_reset("Authenticated to a\nclient_loop: send disconnect: Broken pipe"));
   EXPECT_FALSE(is_reset("Authenticated to a\nsh: write error: Broken pipe", 1));
