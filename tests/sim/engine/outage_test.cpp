@@ -113,6 +113,18 @@ TEST_F(Outage, AnAmendmentWaitsForASlowLoginButNotForever) {
   EXPECT_THAT(command_took, IsBetween(29s, 31s));
 }
 
+TEST_F(Outage, OneQuickServerDoesNotShortenTheWaitForSlowLogins) {
+  for (const Nanoseconds delay : {12s, 20s, 27s}) {
+    hang(2);
+    sim.after(delay, [&] { hang(0); });
+    EXPECT_TRUE(amend("job" + std::to_string(delay.count()), PutOnHold{"note"})) << delay;
+    advance(1min);
+  }
+  hang(2);
+  EXPECT_EQ(amend("job", LiftHold{}).error().code, Errc::no_quorum);
+  EXPECT_THAT(command_took, IsBetween(29s, 31s));
+}
+
 class Queries : public Outage {
  protected:
   static constexpr QueryLimits kLimits{.answer = 10s, .connect = 10s};
