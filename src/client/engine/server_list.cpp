@@ -42,6 +42,11 @@ bool ServerList::has_majority() const {
   return votes >= majority(size());
 }
 
+bool ServerList::awaits_first_handshakes() const {
+  const auto is_new = [](const GroupServer& server) { return !server.state.greeting; };
+  return !group() || (voters() < majority(size()) && std::ranges::any_of(servers_, is_new));
+}
+
 bool ServerList::all_up() const {
   return std::ranges::all_of(servers_, [](const GroupServer& server) {
     return (server.state.connected || (!server.state.down && !server.state.retry_cause)) &&

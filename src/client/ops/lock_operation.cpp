@@ -6,19 +6,11 @@
 #include "client/engine/lock_driver.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "protocol/record/key_file_name.hpp"
-#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kSlowServersRecheck{1'000};
-
-// One handshake is enough to know the group, but a request needs those of a majority.
-bool awaits_first_handshakes(const ServerList& servers) {
-  const auto greeted = std::ranges::count_if(
-      servers, [](const GroupServer& server) { return server.state.greeting.has_value(); });
-  return !servers.group() || std::cmp_less(greeted, majority(servers.size()));
-}
 
 }  // namespace
 
@@ -133,8 +125,9 @@ void LockOperation::set_step_limit(TimeLimit limit) {
 
 void LockOperation::check_deadline() {
   auto left = deadline_ ? deadline_->next_check() : std::chrono::milliseconds(0);
-  if (left.count() == 0 && step_.limit.may_grow() && awaits_first_handshakes(cluster().servers()) &&
-      !cluster().servers().is_local() && may_be_slow()) {
+  if (left.count() == 0 && step_.limit.may_grow() &&
+      cluster().servers().awaits_first_handshakes() && !cluster().servers().is_local() &&
+      may_be_slow()) {
     const auto rest = slow_servers_.expiry() - runtime().steady_now();
     left = std::min(std::chrono::floor<std::chrono::milliseconds>(rest), kSlowServersRecheck);
   }

@@ -125,6 +125,26 @@ TEST_F(Outage, OneQuickServerDoesNotShortenTheWaitForSlowLogins) {
   EXPECT_THAT(command_took, IsBetween(29s, 31s));
 }
 
+TEST_F(Outage, OneQuickServerDoesNotShortenASingleTry) {
+  for (const Nanoseconds delay : {4s, 8s, 14s}) {
+    hang(2);
+    sim.after(delay, [&] { hang(0); });
+    EXPECT_TRUE(is_free("job")) << delay;
+    advance(1min);
+  }
+  hang(2);
+  const LeaseRequest& job = attempt({.name = "job", .try_once = true});
+  EXPECT_EQ(job.error, Errc::no_quorum);
+  EXPECT_LE(job.took, 16s);
+}
+
+TEST_F(Outage, AQuickServerWithoutAVoteDoesNotShortenTheWaitForASlowLogin) {
+  servers[2]->wipe();
+  hang(1);
+  sim.after(20s, [&] { hang(0); });
+  EXPECT_TRUE(amend("job", PutOnHold{"note"}));
+}
+
 class Queries : public Outage {
  protected:
   static constexpr QueryLimits kLimits{.answer = 10s, .connect = 10s};
