@@ -61,13 +61,13 @@ network() {
 # The next COUNT logins print a line, stall for longer than a quick error may take, and lose their connections.
 cut_slow_logins() {
   : >cuts
-  cat >cut <<END
+  cat >cut_login <<END
 [ "\$(wc -l <'$PWD/cuts')" -ge $1 ] && exec /bin/sh '$SSHD_DIR/1/login'
 echo | tee -a '$PWD/cuts'
 sleep 2.5
 kill -KILL \$PPID
 END
-  force_command /bin/sh "$PWD/cut"
+  force_command /bin/sh "$PWD/cut_login"
 }
 
 # bats test_tags=timed
