@@ -121,7 +121,7 @@ ProposerOutput Proposer::start(Operation operation, std::optional<Sticky> sticky
   doubts_until_ = now.boot + kPatience;
   replies_.assign(servers_, std::nullopt);
   if (sticky && operation_.intent != Intent::evict && operation_.intent != Intent::force &&
-      sticky->ballot.round > round_used_) {
+      can_use(*sticky)) {
     ballot_ = sticky->ballot;
     round_used_ = ballot_.round;
     ++attempt_;

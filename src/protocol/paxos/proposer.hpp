@@ -122,6 +122,10 @@ class Proposer {
   [[nodiscard]] ProposerOutput abandon();
 
   [[nodiscard]] bool idle() const { return phase_ == Phase::idle; }
+  // A proposer uses each round once, so start() sends a prepare if this returns false.
+  [[nodiscard]] bool can_use(const Sticky& sticky) const {
+    return sticky.ballot.round > round_used_;
+  }
   [[nodiscard]] AttemptId last_attempt() const { return attempt_; }
 
   // The highest round seen anywhere; a later process begins above it.

@@ -90,8 +90,9 @@ struct ReleasePlan {
 
 // If a promise has been saved, a copy of the saved state may use it too. Such a promise therefore
 // carries only the plain release, which depends on nothing but the promised value.
-ReleasePlan plan_release(const NextBallot& next_ballot, const Contender& contender,
+ReleasePlan plan_release(const Attempts& attempts, const Contender& contender,
                          const GrantHistory& history) {
+  const NextBallot& next_ballot = attempts.next_ballot();
   const SessionSetup& setup = contender.setup();
   const bool stores_result = history.done() || history.outcome();
   const bool may_be_plain =
@@ -100,7 +101,8 @@ ReleasePlan plan_release(const NextBallot& next_ballot, const Contender& contend
     return {.promise = PromiseUse::restored, .is_plain = true};
   }
   const Sticky* own = next_ballot.peek(PromiseUse::own);
-  if (own == nullptr || (stores_result && saves_promises(setup))) {
+  if (own == nullptr || !attempts.proposer().can_use(*own) ||
+      (stores_result && saves_promises(setup))) {
     return {};
   }
   auto waiting = known_waiters(contender, history, own->base);
@@ -208,7 +210,7 @@ bool Releasing::has_left_without_write(const Attempts& attempts, const LockView&
 NextStep Releasing::propose(Instant now, Attempts& attempts, const Contender& contender,
                             const GrantHistory& history) {
   const FencingToken token = history.token();
-  ReleasePlan plan = plan_release(attempts.next_ballot(), contender, history);
+  ReleasePlan plan = plan_release(attempts, contender, history);
   // A client that has held the lock twice in a row is likely to ask for it again.
   const Value& record = history.record();
   const bool repeats = record && record->last && record->last->client == contender.id();
