@@ -47,6 +47,12 @@ bool ServerList::awaits_first_handshakes() const {
   return !group() || (voters() < majority(size()) && std::ranges::any_of(servers_, is_new));
 }
 
+bool ServerList::has_reconnected_since(SteadyTime time) const {
+  return std::ranges::any_of(servers_, [time](const GroupServer& server) {
+    return server.state.connected && server.state.failed_at >= time;
+  });
+}
+
 bool ServerList::all_up() const {
   return std::ranges::all_of(servers_, [](const GroupServer& server) {
     return (server.state.connected || (!server.state.down && !server.state.retry_cause)) &&

@@ -69,6 +69,8 @@ class ServerList {
   [[nodiscard]] bool all_up() const;        // No server is known to be down or silent.
   // Returns true if the group is unknown, or a majority needs a server that has never answered.
   [[nodiscard]] bool awaits_first_handshakes() const;
+  // Returns true if a connection has failed since `time`, and the server is connected again.
+  [[nodiscard]] bool has_reconnected_since(SteadyTime time) const;
   // Until a move has happened, the requests are still those of the earlier epoch, so none is sent.
   [[nodiscard]] bool takes_requests(std::size_t index) const {
     return servers_[index].state.connected && assembly_.votes(index) && !is_unusable_ &&

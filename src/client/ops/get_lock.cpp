@@ -166,6 +166,7 @@ class GetLock final : public LockOperation {
         drive(claim, terms, options.step, lock.who, lock.state, options.reservation_key);
     started.resume(lock.saved);
     asked_at_ = runtime().steady_now();
+    repeated_at_ = asked_at_;
     if (renewal_) {
       advance(renewal_->begin(started));
     } else {
@@ -216,16 +217,22 @@ class GetLock final : public LockOperation {
     end_step();
   }
 
-  // A late reply to a renewal still counts, so a renewal is only repeated after an error.
+  // A late reply to a renewal still counts, so a renewal is only repeated after an error, if it
+  // has expired unsent during slow logins, or if it was lost with a connection that is back.
   void on_no_quorum() {
     const bool repeats =
         had_transient_error(cluster(), name(), runtime().steady_now() - asked_at_) &&
         !std::exchange(has_repeated_, true);
-    if (!repeats && !deserves_another_attempt(cluster(), name(), started_at())) {
+    const bool renews = renewal_ && !renewal_->is_lengthening();
+    const bool was_lost = renews && cluster().servers().has_reconnected_since(repeated_at_);
+    const bool is_unsent = renews && cluster().servers().awaits_first_handshakes() &&
+                           may_only_be_slow(cluster(), name());
+    if (!repeats && !is_unsent && !deserves_another_attempt(cluster(), name(), started_at())) {
       end_step();
     } else if (acquisition_ && !call_.is_confirmed) {
       acquisition_->attempt();
-    } else if (repeats && driver()->session().holds(now())) {
+    } else if ((repeats || is_unsent || was_lost) && driver()->session().holds(now())) {
+      repeated_at_ = runtime().steady_now();
       driver()->renew();
     }
   }
@@ -403,6 +410,7 @@ class GetLock final : public LockOperation {
   std::optional<GetLockAcquisition> acquisition_;
   TimeLimit limit_;
   SteadyTime asked_at_;
+  SteadyTime repeated_at_;  // This equals asked_at_ until the renewal is repeated.
   bool has_repeated_ = false;
   std::optional<AssumedDelay> assumed_delay_;
   std::unique_ptr<QuietHolders> quiet_;

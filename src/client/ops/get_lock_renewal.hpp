@@ -26,6 +26,7 @@ class GetLockRenewal {
   [[nodiscard]] Result<void> check_mode() const;
   [[nodiscard]] GetLockStep begin(LockDriver& driver);
   [[nodiscard]] GetLockStep on_event(LockDriver& driver, const Event& event);
+  [[nodiscard]] bool is_lengthening() const { return phase_ == Phase::lengthening; }
 
   // Gives the call a reason to fail if its longer times have not been stored.
   void check_terms();

@@ -85,6 +85,63 @@ TEST_F(GetLockRules, AHolderSurvivesLoginsThatTakeAlmostHalfOfItsTimeout) {
   }
 }
 
+TEST_F(GetLockRules, ARenewalUsesSlowLoginsAlthoughOneServerIsQuick) {
+  for (Nanoseconds delay = 4s; delay < 15s; delay += 50ms) {
+    for (const milliseconds timeout : {10min, 11min}) {  // The second call also raises the times.
+      ASSERT_TRUE(holds(me, terms(10min, 0s, 10s)));
+      advance(10s);
+      hang(2);
+      sim.after(delay, [&] { hang(0); });
+      const GetOutcome outcome = get(me, terms(timeout, 0s, 10s)).value();
+      EXPECT_LT(command_took, delay + 1s) << delay << ' ' << timeout.count();
+      EXPECT_GT(outcome.left, timeout - 7s) << delay << ' ' << timeout.count();
+      ASSERT_TRUE(release(me));
+    }
+  }
+}
+
+TEST_F(GetLockRules, AHolderSurvivesSlowLoginsAlthoughOneServerIsQuick) {
+  ASSERT_TRUE(holds(me));
+  for (const Nanoseconds began = sim.now(); sim.now() < began + 5min; advance(1s)) {
+    const Nanoseconds called = sim.now();
+    hang(2);
+    sim.after(8s, [&] { hang(0); });
+    ASSERT_TRUE(holds(me)) << called - began;
+    advance(std::max<Nanoseconds>(called + 8s - sim.now(), 0s));
+  }
+}
+
+TEST_F(GetLockRules, AnUrgentRenewalUsesItsWholeTimeAlthoughOneServerIsQuick) {
+  ASSERT_TRUE(holds(me, terms(2min)));
+  advance(1min);
+  hang(2);
+  sim.after(40s, [&] { hang(0); });
+  EXPECT_GT(get(me, terms(2min)).value().left, 110s);
+  advance(1min);
+  hang(2);
+  const std::uint64_t events = sim.counts.of(Seen::events);
+  EXPECT_THAT(get(me, terms(2min)).value().left, IsBetween(2s, 3s));
+  EXPECT_LT(sim.counts.of(Seen::events) - events, 2000U);  // The repeats do not spin.
+}
+
+TEST_F(GetLockRules, ARenewalReachesAServerWhoseFirstLoginHasFailed) {
+  for (const Nanoseconds logged_in : {4000ms, 4500ms}) {
+    ASSERT_TRUE(holds(me, terms(2min)));
+    advance(10s);
+    hang(1);
+    servers[1]->stop();
+    sim.after(100ms, [&] {
+      servers[1]->start();
+      hang(2);
+    });
+    sim.after(logged_in, [&] { hang(1); });
+    EXPECT_GT(get(me, terms(2min)).value().left, 118s) << logged_in;
+    EXPECT_LT(command_took, 6s) << logged_in;
+    hang(0);
+    ASSERT_TRUE(release(me));
+  }
+}
+
 // The commands of back-to-work choose their patience, but let it grow.
 TEST_F(GetLockRules, AChosenPatienceGrowsOnSlowServersOnlyIfItMay) {
   OneShotOptions options = terms(60s);
