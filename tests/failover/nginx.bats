@@ -51,11 +51,19 @@ END
   eventually answers 'a first'
 }
 
-# No server process is left on HOST. The agent's script is also named nginx, so this compares the executables.
-no_nginx() {
+# Prints the IDs of the server's processes on HOST. The agent's short-lived script is also named nginx, so this compares
+# the executables.
+nginx_processes() {
   local pid
   for pid in $(of "$1"); do
-    [ ! "/proc/$pid/exe" -ef "$NGINX" ] || ! ps -f -p "$pid" || return
+    [ ! "/proc/$pid/exe" -ef "$NGINX" ] || echo "$pid"
+  done
+}
+
+no_nginx() {
+  local pid
+  for pid in $(nginx_processes "$1"); do
+    ! ps -f -p "$pid" || return
   done
 }
 
@@ -90,7 +98,7 @@ no_nginx() {
   eventually answers 'b first'
   no_nginx a
   eventually is standby a web
-  of b | xargs ps -o pid=,comm= -p | awk '$2 == "nginx" { print $1 }' | xargs kill -KILL
+  nginx_processes b | xargs kill -KILL
   eventually answers 'a first'
   never_two_addresses
 }

@@ -120,7 +120,9 @@ answered() {
 
 @test "lock servers come and go" {
   two_hosts
-  sshd_kills() { _in "$1" pkill -KILL -x sshd --nslist net --ns "${KEEPER[$1]}"; }
+  # A login that arrives while pkill lists the processes survives it, so this repeats until none is left.
+  kills_sshd() { _in "$1" pkill -KILL -x sshd --nslist net --ns "${KEEPER[$1]}"; }
+  sshd_kills() { kills_sshd "$1" && eventually not kills_sshd "$1"; }
   sshd_kills c
   dex-lock failover move web --to b
   eventually answers b
