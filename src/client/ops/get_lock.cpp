@@ -217,8 +217,9 @@ class GetLock final : public LockOperation {
     end_step();
   }
 
-  // A late reply to a renewal still counts, so a renewal is only repeated after an error, if it
-  // has expired unsent during slow logins, or if it was lost with a connection that is back.
+  // A late reply to a renewal still counts, so a renewal is only repeated after an error or if it
+  // has expired unsent during slow logins. While the call waits for slow servers, it also repeats a
+  // renewal that was lost with a connection that is back.
   void on_no_quorum() {
     const bool repeats =
         had_transient_error(cluster(), name(), runtime().steady_now() - asked_at_) &&
@@ -227,7 +228,8 @@ class GetLock final : public LockOperation {
     const bool was_lost = renews && cluster().servers().has_reconnected_since(repeated_at_);
     const bool is_unsent = renews && cluster().servers().awaits_first_handshakes() &&
                            may_only_be_slow(cluster(), name());
-    if (!repeats && !is_unsent && !deserves_another_attempt(cluster(), name(), started_at())) {
+    if (!repeats && !is_unsent &&
+        !deserves_another_attempt(cluster(), name(), started_at(), limit_.least)) {
       end_step();
     } else if (acquisition_ && !call_.is_confirmed) {
       acquisition_->attempt();

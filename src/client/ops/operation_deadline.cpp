@@ -107,10 +107,12 @@ milliseconds brief_lease_for(const Cluster& cluster, milliseconds usual) {
   return lease;
 }
 
-bool deserves_another_attempt(const Cluster& cluster, const std::string& name, SteadyTime began) {
+bool deserves_another_attempt(const Cluster& cluster, const std::string& name, SteadyTime began,
+                              milliseconds login_limit) {
   // An attempt that has failed within a second has not timed out.
   const auto waited = cluster.runtime().steady_now() - began;
-  const bool awaits_login = waited < kGreetingLimit && cluster.servers().awaits_first_handshakes();
+  const bool awaits_login =
+      waited < std::max(kGreetingLimit, login_limit) && cluster.servers().awaits_first_handshakes();
   return waited >= std::chrono::seconds(1) &&
          (awaits_login || waited < time_for_slow_servers(cluster, began)) &&
          may_only_be_slow(cluster, name);

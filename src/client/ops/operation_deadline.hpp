@@ -42,8 +42,10 @@ class OperationDeadline {
                                                         std::chrono::milliseconds usual);
 
 // Returns true if a single try that started at `began` has failed only because the servers are
-// slow, and has time for another attempt.
+// slow, and has time for another attempt. Logins may take `login_limit` if that is longer than the
+// usual limit for a handshake.
 [[nodiscard]] bool deserves_another_attempt(const Cluster& cluster, const std::string& name,
-                                            SteadyTime began);
+                                            SteadyTime began,
+                                            std::chrono::milliseconds login_limit = {});
 
 }  // namespace dexlock

@@ -100,6 +100,29 @@ TEST_F(GetLockRules, ARenewalUsesSlowLoginsAlthoughOneServerIsQuick) {
   }
 }
 
+TEST_F(GetLockRules, ACallWaitsThreeStepsForLoginsAlthoughOneServerIsQuick) {
+  ASSERT_TRUE(holds(me));
+  for (Nanoseconds delay = 15s; delay < 29s; delay += 250ms) {
+    ASSERT_TRUE(release(me));
+    for (const milliseconds timeout : {10min, 11min}) {  // The second call raises the times.
+      hang(2);
+      sim.after(delay, [&] { hang(0); });
+      const auto outcome = get(me, terms(timeout, 0s, 10s));
+      ASSERT_TRUE(outcome && outcome->held) << delay << ' ' << command_took;
+      ASSERT_GT(outcome->left, timeout - 30s) << delay << ' ' << command_took;
+    }
+  }
+}
+
+TEST_F(GetLockRules, ACallWaitsThreeStepsIfAllLoginsAreSlow) {
+  ASSERT_TRUE(holds(me));
+  for (Nanoseconds delay = 15s; delay < 29s; delay += 1s) {
+    ASSERT_TRUE(release(me));
+    sim.network.time_to_connect = delay;
+    ASSERT_TRUE(holds(me, terms(10min, 0s, 10s))) << delay << ' ' << command_took;
+  }
+}
+
 TEST_F(GetLockRules, AHolderSurvivesSlowLoginsAlthoughOneServerIsQuick) {
   ASSERT_TRUE(holds(me));
   for (const Nanoseconds began = sim.now(); sim.now() < began + 5min; advance(1s)) {
