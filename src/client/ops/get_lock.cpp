@@ -261,8 +261,14 @@ class GetLock final : public LockOperation {
     }
   }
 
+  // Returns what is left of the time that the caller has chosen.
+  [[nodiscard]] milliseconds patience_left() const {
+    const milliseconds used = in_ms(runtime().steady_now() - started_at());
+    return std::max(limit_.least + call_.options.delay - used, milliseconds(1));
+  }
+
   void request_after_delay() {
-    run_step({.limit = limit_,
+    run_step({.limit = call_.is_strict() ? TimeLimit(patience_left()) : limit_,
               .begin = [this] { acquisition_->end_delay(); },
               .on_event = [this](const Event& event) { on_event(event); },
               .on_change = [this] { check_witnesses(); }},
@@ -280,10 +286,9 @@ class GetLock final : public LockOperation {
     const auto begin = [this, &record, on_report] {
       quiet_ = std::make_unique<QuietHolders>(cluster(), name(), record, on_report);
     };
-    const milliseconds left =
-        limit_.least + call_.options.delay - in_ms(runtime().steady_now() - started_at());
-    run_step({.limit = call_.limit(
-                  call_.is_strict() ? std::clamp(left, milliseconds(1), kQuietLimit) : kQuietLimit),
+    run_step({.limit = call_.limit(call_.is_strict()
+                                       ? std::min<milliseconds>(patience_left(), kQuietLimit)
+                                       : kQuietLimit),
               .begin = begin},
              [this](bool) {
                quiet_.reset();

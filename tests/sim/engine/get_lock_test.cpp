@@ -123,6 +123,20 @@ TEST_F(GetLockRules, ACallWaitsThreeStepsIfAllLoginsAreSlow) {
   }
 }
 
+TEST_F(GetLockRules, TheRequestAfterADelayGetsOnlyTheRestOfThePatience) {
+  ASSERT_TRUE(holds(me));
+  ASSERT_TRUE(release(me));
+  OneShotOptions options = terms(30s);
+  options.delay = 1s;
+  options.patience = 6s;
+  hang(2);
+  sim.after(4s, [&] { hang(0); });
+  sim.after(4500ms, [&] { hang(2); });  // The call has found the lock free, and is in its delay.
+  EXPECT_FALSE(holds(me, options));
+  EXPECT_GE(command_took, 6900ms);
+  EXPECT_LT(command_took, 8s);
+}
+
 TEST_F(GetLockRules, AHolderSurvivesSlowLoginsAlthoughOneServerIsQuick) {
   ASSERT_TRUE(holds(me));
   for (const Nanoseconds began = sim.now(); sim.now() < began + 5min; advance(1s)) {
