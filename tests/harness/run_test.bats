@@ -12,8 +12,7 @@ needs_namespaces() {
 }
 
 needs_control_group() {
-  run-test cat /proc/self/cgroup >inside
-  ! cmp -s inside - </proc/self/cgroup || skip "no control group can be created here"
+  [ "$(run-test cat /proc/self/cgroup)" != "$(cat /proc/self/cgroup)" ] || skip "no control group can be created here"
 }
 
 # The inner bats must not see the variables and the programs of the outer one.
@@ -77,6 +76,12 @@ run_file() { # [NAME=VALUE...]
   [[ $output == *"1..1"*"not ok 1 deadline"*"disk 42 is full"*"scheduling delay"* ]]
   run -1 run_file
   [[ $output == *"1..2"* ]]
+}
+
+@test "a case gets the same terminal type on every machine" {
+  printf '%s\n' '@test "terminal" { [ "$(printenv TERM)" = xterm ]; }' >cases.bats
+  run -0 run_file
+  run -0 run_file TERM=dumb
 }
 
 @test "an interrupted case shows its logs, and finishes its teardown" {
