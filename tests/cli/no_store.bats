@@ -57,7 +57,8 @@ looks_leave_nothing() {
 @test "many that begin at once where there is nothing come to one group" {
   configured "dir:$PLACE/a dir:$PLACE/b dir:$PLACE/c"
   for name in 1 2 3 4 5 6; do
-    beside "$name" dex-lock run job -- true
+    # Without --quiet, a client that waits for its turn long enough would report the holder.
+    beside "$name" dex-lock run --quiet job -- true
   done
   for name in 1 2 3 4 5 6; do
     [ "$(status_of "$name")" = 0 ]
