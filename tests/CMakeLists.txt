@@ -267,6 +267,8 @@ simulator_test(silent_waiter_fast_ballot run --brief --seed 542922970762 --count
 simulator_test(late_post run --clients 24 --seed 680281999744 --count 1)
 # A release cannot use its piggybacked promise, and its prepare shows that the next waiter has left.
 simulator_test(unusable_promise run --brief --seed 706237342531 --count 1)
+# get-lock stalls for longer than its lease after it has decided to report success.
+simulator_test(stalled_success run --servers etcd --seed 431750200824 --count 1)
 simulator_test(planted planted)
 simulator_test(exhaust exhaust --set ci)
 foreach(case register-retry register-twice register-three sticky fast-again single forming-wiped ceiling-far

@@ -92,6 +92,26 @@ void OwnerScript::damage_files(const OwnerState& state) {
   }
 }
 
+namespace {
+
+// Does what is_still_held() does for the real command, which may stall after it has its outcome.
+void check_lease_again(Result<GetOutcome>& outcome, OwnedLock& lock, Instant now) {
+  if (!outcome || !outcome->held || !lock.reported) {
+    return;
+  }
+  const Nanoseconds left = lock.reported->deadline.remaining(now);
+  if (left > lock.reported->margin) {
+    outcome->left = std::chrono::floor<std::chrono::milliseconds>(left);
+    return;
+  }
+  if (const auto saved = lock.state.load()) {
+    static_cast<void>(lock.state.save(given_up(*saved)));
+  }
+  outcome = GetOutcome{.reason = "lost: the call took too long to finish"};
+}
+
+}  // namespace
+
 void OwnerScript::run_command(Process& process) {
   const ClientContext& context = host_.context();
   OwnedLock lock{.name = options_.name,
@@ -117,10 +137,11 @@ void OwnerScript::run_command(Process& process) {
   Remarks remarks;
   DrivenEngine engine(process, context, Process::call_options());
   if (command_ == Command::get) {
-    const auto outcome = engine.run<GetOutcome>([&](Engine& on, auto done) {
+    auto outcome = engine.run<GetOutcome>([&](Engine& on, auto done) {
       return start_get_lock(on, lock, options_, remarks, std::move(done));
     });
     if (process.alive()) {
+      check_lease_again(outcome, lock, host_.now());
       on_got(outcome, lock);
     }
   } else if (command_ == Command::handover) {
