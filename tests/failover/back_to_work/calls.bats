@@ -42,10 +42,13 @@ monitor_of() {
 
 @test "a longer T2 applies to the lock that is held" {
   wait_for 180 call alpha dex-lock web 40 5 3 0
+  # A call that times out withdraws its grant, so the token need not be the first.
+  read -r _ token _ previous <<<"$(htsp alpha web)"
+  ((token > 0))
   wait_for 180 call alpha dex-lock web 40 77 3
   DEXLOCK_CONF=$HOSTS/alpha/dex-lock/conf run -0 on_host alpha "$DEXLOCK_BIN/dex-lock" show --json web
   [[ ${output// /} == *'"stop_timeout_ms":77000'* ]]
-  htsp_is "* 1 # -invalid-" htsp alpha web
+  htsp_is "* $token # $previous" htsp alpha web
 }
 
 @test "each renewal raises seq" {
