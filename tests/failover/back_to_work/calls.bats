@@ -44,7 +44,7 @@ monitor_of() {
   wait_for 180 call alpha dex-lock web 40 5 3 0
   # A call that times out withdraws its grant, so the token need not be the first.
   read -r _ token _ previous <<<"$(htsp alpha web)"
-  ((token > 0))
+  ((token > 1)) || [ "$token $previous" = "1 -invalid-" ]
   wait_for 180 call alpha dex-lock web 40 77 3
   DEXLOCK_CONF=$HOSTS/alpha/dex-lock/conf run -0 on_host alpha "$DEXLOCK_BIN/dex-lock" show --json web
   [[ ${output// /} == *'"stop_timeout_ms":77000'* ]]
