@@ -1,4 +1,6 @@
 # The commands of back-to-work, one call at a time.
+#
+# A call that times out may use up a token. A case that expects an exact token therefore acquires with a long PACE.
 bats_require_minimum_version 1.5.0
 
 setup() {
@@ -23,17 +25,17 @@ monitor_of() {
   call alpha dex-init web 20 5
   call beta dex-init web 20 5
   [ "$(htsp alpha web)" = "-invalid- 0 0 -invalid-" ]
-  wait_for 180 call alpha dex-lock web 40 5 3 0
+  wait_for 180 call alpha dex-lock web 600 5 20 0
   htsp_is "alpha 1 # -invalid-" htsp alpha web
-  run -1 call beta dex-lock web 40 5 3 0
+  run -1 call beta dex-lock web 600 5 20 0
   htsp_is "alpha 1 # alpha" htsp beta web
   call alpha dex-release web 20 5
   [ "$(htsp alpha web)" = "-invalid- 0 0 -invalid-" ]
-  wait_for 180 call beta dex-lock web 40 5 3 0
+  wait_for 180 call beta dex-lock web 600 5 20 0
   htsp_is "beta 2 # alpha" htsp beta web
   run -0 call beta dex-previous web
   [ "$output" = alpha ]
-  run -1 call alpha dex-lock web 40 5 3 0
+  run -1 call alpha dex-lock web 600 5 20 0
   htsp_is "beta 2 # beta" htsp alpha web
   run -0 call alpha dex-show web
   [[ ${lines[0]} == "here: holder beta, term 2, "* ]]
@@ -41,14 +43,11 @@ monitor_of() {
 }
 
 @test "a longer T2 applies to the lock that is held" {
-  wait_for 180 call alpha dex-lock web 40 5 3 0
-  # A call that times out withdraws its grant, so the token need not be the first.
-  read -r _ token _ previous <<<"$(htsp alpha web)"
-  ((token > 1)) || [ "$token $previous" = "1 -invalid-" ]
-  wait_for 180 call alpha dex-lock web 40 77 3
+  wait_for 180 call alpha dex-lock web 600 5 20 0
+  wait_for 180 call alpha dex-lock web 600 77 20
   DEXLOCK_CONF=$HOSTS/alpha/dex-lock/conf run -0 on_host alpha "$DEXLOCK_BIN/dex-lock" show --json web
   [[ ${output// /} == *'"stop_timeout_ms":77000'* ]]
-  htsp_is "* $token # $previous" htsp alpha web
+  htsp_is "* 1 # -invalid-" htsp alpha web
 }
 
 @test "each renewal raises seq" {
@@ -85,14 +84,14 @@ monitor_of() {
 
 # bats test_tags=long
 @test "a release by who does not hold it does nothing to the holder" {
-  wait_for 180 call alpha dex-lock web 40 5 3
+  wait_for 180 call alpha dex-lock web 600 5 20
   call beta dex-release web
   call beta dex-release web 30 5
   monitor_of other
   call alpha dex-release never
   on_host alpha "$BATS_TEST_TMPDIR/other" "$HOSTS/alpha/dex-lock/dex-release" web
-  run -1 call beta dex-lock web 40 5 3 0
-  wait_for 180 call alpha dex-lock web 40 5 3
+  run -1 call beta dex-lock web 600 5 20 0
+  wait_for 180 call alpha dex-lock web 600 5 20
   [ "$(htsp alpha web | cut -d' ' -f2)" = 1 ]
 }
 
@@ -109,14 +108,14 @@ monitor_of() {
 @test "packages may be called run, list, help and a/b, and have nothing to do with each other" {
   for name in run list help dex-lock a/b; do
     call alpha dex-init "$name" 20 5
-    wait_for 180 call alpha dex-lock "$name" 40 5 3 0
-    run -1 call beta dex-lock "$name" 40 5 3 0
+    wait_for 180 call alpha dex-lock "$name" 600 5 20 0
+    run -1 call beta dex-lock "$name" 600 5 20 0
   done
   htsp_is "* 1 # -invalid-" htsp alpha run
   htsp_is "* 1 # -invalid-" htsp alpha a%2fb
   call alpha dex-release list
-  wait_for 180 call beta dex-lock list 40 5 3 0
-  run -1 call beta dex-lock run 40 5 3 0
+  wait_for 180 call beta dex-lock list 600 5 20 0
+  run -1 call beta dex-lock run 600 5 20 0
 }
 
 # bats test_tags=long
@@ -240,7 +239,7 @@ monitor_of() {
 }
 
 @test "unconfirmed, a lease is relied upon while two paces are left, and never when T has passed" {
-  wait_for 180 call alpha dex-lock web 30 5 2
+  wait_for 180 call alpha dex-lock web 30 5 12
   confirmed=$(now_ms) # and sent before
   sshd_stop 2
   sshd_stop 3

@@ -10,6 +10,11 @@ teardown() {
   hosts_teardown
 }
 
+# A call that times out may use up a token, so the monitors' tokens increase but need not be 1 and 2.
+token_in() { # DIRECTORY
+  cut -d ' ' -f 2 "$1/temp/web_htsp"
+}
+
 @test "two monitors on one host exclude each other, and one takes over from the other" {
   new_host alpha
   monitor alpha-1 web 5 3 1 -1
@@ -44,10 +49,12 @@ teardown() {
   done
   monitor alpha web 6 3 1 0
   wait_for 180 active alpha
+  token=$(token_in "$HOSTS/alpha/dex-lock")
+  ((token > 0))
   monitor beta web 6 3 1 -1
   monitor gamma web 6 3 1 -1
   watched() {
-    htsp_is "* 1 # *" htsp beta web && htsp_is "* 1 # *" htsp gamma web
+    htsp_is "* $token # *" htsp beta web && htsp_is "* $token # *" htsp gamma web
   }
   wait_for 180 watched
   cut_off alpha
@@ -56,7 +63,7 @@ teardown() {
   (($(now_ms) - cut < 45000)) # T + T2 and some paces, on any machine
   judge 9000
   grep -q '^alpha lost' "$JOURNAL"
-  htsp_is "* 2 # *" htsp "$(latest)" web
+  (($(token_in "$HOSTS/$(latest)/dex-lock") > token))
 }
 
 @test "the package goes from host to host, however often its monitor is killed" {
@@ -85,9 +92,11 @@ teardown() {
   cd /
   monitor alpha web 6 2 1 0
   wait_for 180 active alpha
+  token=$(token_in "$absolute")
+  ((token > 0))
   monitor beta web 6 2 1 0
   stands_by() {
-    htsp_is "* 1 # *" cat "$linked/temp/web_htsp"
+    htsp_is "* $token # *" cat "$linked/temp/web_htsp"
   }
   wait_for 180 stands_by
   keeps() {
@@ -96,7 +105,7 @@ teardown() {
   wait_for 180 keeps
   kill_monitor alpha TERM
   wait_for 180 active beta
-  htsp_is "* 2 # *" cat "$linked/temp/web_htsp"
+  (($(token_in "$linked") > token))
   cmp "$linked/temp/web_htsp" "$HOSTS/beta/dex-lock/temp/web_htsp"
   [ "$(cat "$absolute/temp/web_htsp")" = "-invalid- 0 0 -invalid-" ]
   judge 8000
