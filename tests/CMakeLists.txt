@@ -258,6 +258,8 @@ foreach(store 3 etcd postgresql kubernetes s3)
 endforeach()
 # A reader with --waiting-max finds 23 hung readers that were handed the lock.
 simulator_test(dead_waiters_readers run --dead-waiters --seed 184876333517 --count 1)
+# Eight readers hang after they were handed the lock, and their tickets hide those of the other hung waiters.
+simulator_test(dead_waiters_hidden run --dead-waiters --seed 58574841639 --count 1)
 # The survivor evicts a dead successor just before it may pass the other dead waiters.
 simulator_test(dead_waiters_eviction run --dead-waiters --servers s3 --seed 46316192219 --count 1)
 # Waiters behind a silent one neither disturb its proposal, nor leave a fast ballot undecided.

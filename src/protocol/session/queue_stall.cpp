@@ -12,6 +12,12 @@ Nanoseconds own_lifetime(const Ticket& ticket) {
   return std::min(ticket.ttl, 2 * ticket.terms.claim);
 }
 
+// A handover uses up only the refresh that it names. A later refresh stays listed until it expires.
+bool has_outlived_handover(const Record& record, const Ticket& ticket) {
+  const Holder* holder = record.find(ticket.claim.client);
+  return holder != nullptr && holder->ticket && *holder->ticket < ticket.refresh;
+}
+
 std::uint32_t heartbeat_checksum(const LockView& view) {
   std::uint32_t sum = 0;
   for (const Holder& holder : view.record().holders) {
@@ -94,6 +100,8 @@ void QueueStall::observe(const Contender& contender, Instant now) {
     if (!is_irrelevant(expired)) {
       has_dead_waiter_ = true;
       ahead.insert(std::ranges::upper_bound(ahead, expired, senior), std::move(expired));
+    } else if (has_outlived_handover(contender.view().record(), expired)) {
+      has_dead_waiter_ = true;  // The tickets of dead successors may have hidden all others.
     }
   }
   ahead_ = std::move(ahead);
