@@ -31,7 +31,7 @@ two_hosts() {
 }
 
 @test "a killed supervisor that is started again finds the running package" {
-  two_hosts
+  PACKAGE_TIMEOUT=120 two_hosts
   kill -KILL "$(supervisor_of a web)"
   [ "$(status_of web-a)" -eq 137 ]
   supervise a web
@@ -42,7 +42,7 @@ two_hosts() {
 }
 
 @test "a supervisor starts itself again, under the same number" {
-  two_hosts
+  PACKAGE_TIMEOUT=120 two_hosts
   pid=$(supervisor_of a web)
   on a dex-lock failover restart web
   eventually grep -q 'reconnected to the guard' web-a.err
@@ -52,8 +52,8 @@ two_hosts() {
 }
 
 @test "packages that depend on another one go on while its supervisor starts again, or is killed and started" {
-  package db
-  package web 'after = db' 'together = db'
+  PACKAGE_TIMEOUT=120 package db
+  PACKAGE_TIMEOUT=120 package web 'after = db' 'together = db'
   supervise a db
   supervise a web
   eventually is running a web
@@ -77,7 +77,7 @@ two_hosts() {
 }
 
 @test "in maintenance a supervisor that comes back leaves the package alone" {
-  two_hosts
+  PACKAGE_TIMEOUT=120 two_hosts
   dex-lock failover maintenance web on
   # The old supervisor may have started a check before it heard of the maintenance. That check outlives it.
   supervisor=$(supervisor_of a web)
@@ -96,8 +96,8 @@ two_hosts() {
 }
 
 @test "what is taken out of the file of a package that is up is stopped with it" {
-  package extra
-  package web "script = $PLACE/conf/failover/web" "script = $PLACE/conf/failover/extra"
+  PACKAGE_TIMEOUT=120 package extra
+  PACKAGE_TIMEOUT=120 package web "script = $PLACE/conf/failover/web" "script = $PLACE/conf/failover/extra"
   supervise a web
   eventually is running a web
   sed -i '/extra$/d' conf/failover/web.conf
@@ -154,7 +154,7 @@ two_hosts() {
 }
 
 @test "a signal that comes while a supervisor starts itself again is not its end" {
-  two_hosts
+  PACKAGE_TIMEOUT=120 two_hosts
   pid=$(supervisor_of a web)
   beside pester sh -c 'while kill -USR2 "$1"; do :; done' pester "$pid"
   for _ in 1 2 3; do

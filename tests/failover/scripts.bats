@@ -54,7 +54,7 @@ lsb_script() {
 }
 
 @test "what a status says of what is down is known to a supervisor that comes later" {
-  lsb_script
+  PACKAGE_TIMEOUT=120 lsb_script
   kill -KILL "$(supervisor_of a web)"
   supervise a web
   eventually grep -q 'running, was unknown' web-a.err

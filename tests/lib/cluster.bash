@@ -3,6 +3,8 @@
 #
 #   cluster_setup, cluster_teardown   for setup() and teardown()
 #   package NAME LINE...              describes a package: its script, and its settings
+#                                     Set PACKAGE_TIMEOUT (4) to 120 if the package must outlast its supervisor,
+#                                     because the next one waits only half of the timeout for the guard.
 #   on HOST COMMAND...                runs COMMAND as on this host
 #   supervise HOST NAME               starts a supervisor; ${PID[NAME-HOST]}
 #   supervisor_of HOST NAME           prints the process that supervises; status 1: none
@@ -51,7 +53,7 @@ _all_ended() {
 package() {
   local name=$1
   shift
-  printf '%s\n' 'pace = 0.5' 'timeout = 4' 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/$name.conf"
+  printf '%s\n' 'pace = 0.5' "timeout = ${PACKAGE_TIMEOUT:-4}" 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/$name.conf"
   # The journal is written under its own lock: its order is that of what happened.
   cat >"$PLACE/conf/failover/$name" <<'END'
 #!/bin/sh
