@@ -86,10 +86,18 @@ written() {
   dex-lock history job >/dev/null && grep -q "^job $2:.*:released:" "$PLACE/store-$1/history"
 }
 
+# A slow server can miss a whole run. While one server is hidden, the run needs both of the others.
+first_run_without() { # SERVER
+  init-lock
+  mv "$PLACE/$1.sock" "$PLACE/hidden.sock"
+  dex-lock run job -- true
+  mv "$PLACE/hidden.sock" "$PLACE/$1.sock"
+}
+
 @test "three servers: merged, and what one has missed the others tell" {
   three_sockets
-  dex-lock run job -- true
-  eventually written a 1 # run waits for two of three
+  first_run_without c
+  eventually written a 1
   kill -KILL "${PID[a]}"
   eventually test -s "$PLACE/a.status"
   dex-lock run job -- true
@@ -108,7 +116,7 @@ written() {
 
 @test "without a majority it shows what there is, and fails" {
   three_sockets
-  dex-lock run job -- true
+  first_run_without a
   kill -KILL "${PID[a]}" "${PID[b]}"
   eventually test -s "$PLACE/a.status"
   eventually test -s "$PLACE/b.status"
