@@ -314,7 +314,8 @@ TEST(LineProcess, EndsAChildThatClosedItsOutput) {
   EXPECT_EQ(child.ends[0].why, "the process closed its output but kept running");
 }
 
-TEST(LineProcess, ReportsTheOwnStatusOfAChildThatClosesItsInputBeforeItEnds) {
+// The child must exit within kChildEndGrace, which is two seconds.
+TEST(LineProcess, Timed_ReportsTheOwnStatusOfAChildThatClosesItsInputBeforeItEnds) {
   Watched child(shell("exec <&-; echo closed; sleep 0.3; echo sorry >&2; exit 255"));
   ASSERT_TRUE(child.until_lines(1));
   child.process->write("x\n");
