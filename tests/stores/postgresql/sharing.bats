@@ -163,7 +163,7 @@ block_with() {
   local command
   command=$(grep '^psql .*advisory' "$BATS_TEST_DIRNAME/../../../docs/recipes.md")
   sql -c 'SET ROLE app' -c 'CREATE TABLE steps (name text)'
-  echo "INSERT INTO steps SELECT 'killed' FROM pg_sleep(2);" >migration.sql
+  echo "INSERT INTO steps SELECT 'killed' FROM pg_sleep(10);" >migration.sql
   DATABASE_URL=$URL beside first sh -c "exec $command"
   is_sleeping() { [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")" = 1 ]; }
   eventually is_sleeping
