@@ -98,6 +98,8 @@ two_hosts() {
 @test "what is taken out of the file of a package that is up is stopped with it" {
   PACKAGE_TIMEOUT=120 package extra
   PACKAGE_TIMEOUT=120 package web "script = $PLACE/conf/failover/web" "script = $PLACE/conf/failover/extra"
+  # A stop that times out is repeated, and this case counts the stops.
+  sed -i 's/^stop_timeout.*/stop_timeout = 60/' conf/failover/web.conf
   supervise a web
   eventually is running a web
   sed -i '/extra$/d' conf/failover/web.conf
