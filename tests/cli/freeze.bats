@@ -95,7 +95,7 @@ dex-lock: warning: lock job has never been used, or was pruned; check its name" 
 
 @test "--wait removes a dead holder when its lease is over" {
   one_store
-  beside holder dex-lock run --timeout 2 job -- sh -c 'echo running; exec sleep 600'
+  beside holder dex-lock run --timeout 8 job -- sh -c 'echo running; exec sleep 600'
   eventually grep -q running holder.out
   kill -KILL "${PID[holder]}"
   run -0 within 60 dex-lock freeze job --wait 50

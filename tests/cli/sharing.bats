@@ -89,7 +89,7 @@ teardown() {
 }
 
 @test "a dead reader costs its lease, and only its own permit is taken over" {
-  beside one dex-lock run --timeout 2 --of 2 job -- sh -c 'echo in; exec sleep 3600'
+  beside one dex-lock run --timeout 8 --of 2 job -- sh -c 'echo in; exec sleep 3600'
   eventually grep -qx in "$PLACE/one.out"
   get-lock --owner b --of 2 job 600
   kill -KILL -- "-${PID[one]}"
