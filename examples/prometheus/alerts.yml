@@ -1,4 +1,5 @@
 # Alert rules for native lock servers that Prometheus scrapes as the job "dex-lock".
+# DexLockNoLocks uses the output of `dex-lock metrics`, and works with every store.
 # docs/monitoring.md explains them. If you run several groups, give each group its own job.
 groups:
   - name: dex-lock
@@ -8,7 +9,7 @@ groups:
         for: 1m
         labels: {severity: critical}
       - alert: DexLockNoLocks
-        expr: dexlock_majority == 0
+        expr: dexlock_majority == 0 or dexlock_problem{subject="server",kind="blocked"}
         for: 1m
         labels: {severity: critical}
       - alert: DexLockServerFailed

@@ -12,6 +12,9 @@ namespace dexlock {
 inline constexpr const char* kRejectedClientVerdict =
     "no majority, so no lock can be acquired; correct this client's login or configuration";
 
+// A message contains these words from a failover or restore until a client has waited it out.
+inline constexpr const char* kAllLocksBlocked = "all locks are blocked";
+
 [[nodiscard]] inline std::string without_server_name(const std::string& message,
                                                      const std::string& server) {
   const std::string prefix = server + ": ";

@@ -74,8 +74,9 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   app.add_flag(
       "--warnings", out.warnings,
       "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
-      "if a run has lasted for over a day, or if a lock server is down or has used half of its "
-      "room for lock names; with --all, a failover package that is down counts too");
+      "if a run has lasted for over a day, or if a lock server is down, blocks all locks or has "
+      "used half of its room for lock names; with --all, a failover package that is down counts "
+      "too");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -163,8 +164,10 @@ void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector&
   }
   for (SiteProblem& problem : problems_of_servers(site)) {
     if (problem.is_alert()) {
-      check.warnings.push_back("lock server " + problem.name + " is " + problem.kind +
-                               ", so run dex-lock status");
+      check.warnings.push_back(problem.name.empty()
+                                   ? problem.text
+                                   : "lock server " + problem.name + " is " + problem.kind +
+                                         ", so run dex-lock status");
     }
     check.problems.push_back(std::move(problem));
   }

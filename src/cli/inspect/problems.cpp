@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/server_message.hpp"
 #include "cli/jobs/verdict_text.hpp"
 #include "cli/text/failover_text.hpp"
 #include "cli/text/json_text.hpp"
@@ -148,7 +149,11 @@ SiteProblems problems_of_servers(const SiteReading& site) {
     }
   }
   for (const std::string& problem : servers.problems) {
-    found.push_back({kServer, "", "impaired", ProblemSeverity::notice, problem});
+    if (problem.contains(kAllLocksBlocked)) {
+      found.push_back({kServer, "", "blocked", ProblemSeverity::warning, problem});
+    } else {
+      found.push_back({kServer, "", "impaired", ProblemSeverity::notice, problem});
+    }
   }
   for (const std::string& error : site.locks.troubles) {
     found.push_back({kServer, "", "read error", ProblemSeverity::notice, error});

@@ -89,6 +89,53 @@ shows_remaining_wait() {
   [[ $output == *"such a wait is in progress"* ]]
 }
 
+dashboard_problems_are() {
+  [ "$(curl -fsS --unix-socket "$PLACE/dash.sock" http://localhost/api/status.json |
+    json '[p["kind"] + ":" + p["severity"] for p in d["problems"]]')" = "$1" ]
+}
+
+check_with_warnings() {
+  dex-lock check job --succeeded-within 1d --warnings --patience 60
+}
+
+@test "check, the metrics and the dashboard raise an alert until the wait after a failover has ended" {
+  local primary=$BATS_TEST_TMPDIR/primary standby_url
+  SERVER=$BATS_TEST_TMPDIR/standby
+  URL=$(postgresql start "$primary" 0)
+  configured "$URL?max_timeout=6s"
+  own_token
+  standby_url=$(postgresql standby "$SERVER" 0 "$primary")
+  configured "${URL%/app},${standby_url#*@}?max_timeout=6s"
+  beside dash dex-lock dashboard --patience 60 --listen "unix:$PLACE/dash.sock"
+  eventually dashboard_problems_are '[]'
+  postgresql halt "$primary" fast
+  postgresql promote "$SERVER"
+  run -1 check_with_warnings
+  [[ $output == "WARNING - "*"all locks are blocked until one client has waited 6 s"* ]]
+  dex-lock check job --succeeded-within 1d --patience 60
+  run -0 dex-lock metrics
+  grep -qxF 'dexlock_problem{subject="server",name="",kind="blocked",severity="warning"} 1' <<<"$output"
+  eventually dashboard_problems_are '["blocked:warning"]'
+  own_token
+  eventually dashboard_problems_are '[]'
+  check_with_warnings
+  run -0 dex-lock metrics
+  [[ $output != *'dexlock_problem{'* ]]
+}
+
+@test "a broken lock does not end the alert after a restore, but the advice of doctor does" {
+  own_token
+  dex-lock restored --yes
+  run -1 get-lock job 5
+  [[ $output =~ token\ ([0-9]+) ]]
+  dex-lock break job --token "${BASH_REMATCH[1]}"
+  own_token
+  run -1 check_with_warnings
+  [[ $(dex-lock doctor) == *"dex-lock run NAME -- true with an unused NAME"* ]]
+  within "$PATIENCE" dex-lock run --timeout 6 unused -- true
+  check_with_warnings
+}
+
 is_renewed_in_second_generation() {
   [[ $(sql "SELECT value FROM dex_lock WHERE key = 'lock/job'") == "dex-lock-1 2 "* ]]
 }

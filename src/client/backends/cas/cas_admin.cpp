@@ -176,8 +176,8 @@ class CasAdmin final : public ExternalAdmin {
     }
     TRY(check_connected());
     if (std::string why = failover_wait_.text(); !why.empty()) {
-      findings.push_back(
-          {Grade::warn, "server", "", std::move(why), "let a client wait for any lock"});
+      findings.push_back({Grade::warn, "server", "", std::move(why),
+                          "run dex-lock run NAME -- true with an unused NAME, and let it wait"});
     }
     return findings;
   }

@@ -1,5 +1,6 @@
 #include "client/backends/cas/failover_wait.hpp"
 
+#include "base/server_message.hpp"
 #include "client/backends/cas/rules/wait_start.hpp"
 #include "os/duration_text.hpp"
 
@@ -48,9 +49,8 @@ std::string FailoverWait::text() const {
     return {};
   }
   const auto left = std::chrono::ceil<std::chrono::seconds>(remaining());
-  return std::string(place_.wording.blocked_after) +
-         ", all locks are blocked until one client has waited " +
-         duration_text(place_.catalog.root()->longest) +
+  return std::string(place_.wording.blocked_after) + ", " + kAllLocksBlocked +
+         " until one client has waited " + duration_text(place_.catalog.root()->longest) +
          (left.count() > 0 ? "; the first client has about " + duration_text(left) + " left"
                            : "; that wait starts when a client requests a lock");
 }
