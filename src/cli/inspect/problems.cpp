@@ -92,7 +92,7 @@ SiteProblems problems_of_job(const LockStatus& lock, const JobState& job, WallTi
   }
   // Without a schedule, nothing says that a failed command should ever run again.
   const auto lapsed = std::ranges::find_if(lock.holders, [&](const HolderStatus& holder) {
-    return holder.lapsed && !has_stored_outcome(holder, lock);
+    return holder.lapsed && !holder.is_stand_in && !has_stored_outcome(holder, lock);
   });
   if (lapsed != lock.holders.end()) {
     add("crashed", ProblemSeverity::notice, lapsed->who + " stopped renewing its lease");
@@ -150,7 +150,8 @@ SiteProblems problems_of_servers(const SiteReading& site) {
   }
   for (const std::string& problem : servers.problems) {
     if (problem.contains(kAllLocksBlocked)) {
-      found.push_back({kServer, "", "blocked", ProblemSeverity::warning, problem});
+      found.push_back({kServer, "", "blocked", ProblemSeverity::warning,
+                       problem + "; run dex-lock doctor for the next step"});
     } else {
       found.push_back({kServer, "", "impaired", ProblemSeverity::notice, problem});
     }

@@ -89,9 +89,12 @@ shows_remaining_wait() {
   [[ $output == *"such a wait is in progress"* ]]
 }
 
+# Any second argument is a text that the same reading must contain.
 dashboard_problems_are() {
-  [ "$(curl -fsS --unix-socket "$PLACE/dash.sock" http://localhost/api/status.json |
-    json '[p["kind"] + ":" + p["severity"] for p in d["problems"]]')" = "$1" ]
+  local reading
+  reading=$(curl -fsS --unix-socket "$PLACE/dash.sock" http://localhost/api/status.json) &&
+    [[ $reading == *"${2-}"* ]] &&
+    [ "$(json '[p["kind"] + ":" + p["severity"] for p in d["problems"]]' <<<"$reading")" = "$1" ]
 }
 
 check_with_warnings() {
@@ -111,11 +114,12 @@ check_with_warnings() {
   postgresql halt "$primary" fast
   postgresql promote "$SERVER"
   run -1 check_with_warnings
-  [[ $output == "WARNING - "*"all locks are blocked until one client has waited 6 s"* ]]
+  [[ $output == "WARNING - "*"all locks are blocked until one client has waited 6 s"*"dex-lock doctor"* ]]
   dex-lock check job --succeeded-within 1d --patience 60
   run -0 dex-lock metrics
   grep -qxF 'dexlock_problem{subject="server",name="",kind="blocked",severity="warning"} 1' <<<"$output"
-  eventually dashboard_problems_are '["blocked:warning"]'
+  # The placeholder for a possible earlier holder lapses, but no job has crashed.
+  eventually dashboard_problems_are '["blocked:warning"]' '"lapsed":true'
   own_token
   eventually dashboard_problems_are '[]'
   check_with_warnings
