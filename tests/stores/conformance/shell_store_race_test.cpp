@@ -91,6 +91,35 @@ TEST_P(ShellStoreStops, AStoppedWriterBlocksNobodyAndLoses) {
   }
 }
 
+// A heartbeat renames the pointer after the query has found it, and before it has read its age.
+TEST_P(ShellStoreStops, AHeartbeatDuringAQueryForItsAgeCountsAsNew) {
+  const auto store = open_active();
+  for (const auto& [tool, what] : {std::pair("date", "+%s"), std::pair("stat", "/p.")}) {
+    const std::string k = std::string("k") + tool;
+    store->ask(on('C', k + " - w 0 K v"));
+    const StoppedTool stopped(scratch_.path());
+    const auto slow = open(with_tool(tool, StoppedTool::script(what)));
+    slow->send("1 " + on('Q', k + " 1") + "\n");
+    stopped.wait_until_there();
+    EXPECT_EQ(store->ask(on('H', k + " 0.0-w.0 1")), "ok 1.0-w.1");
+    stopped.go();
+    EXPECT_EQ(slow->answer("1"), "= 0") << tool;
+  }
+}
+
+TEST_P(ShellStoreStops, AQueryInventsNoHeartbeatAge) {
+  const auto store = open_active();
+  store->ask(on('C', "k - w 0 K v"));
+  EXPECT_EQ(open(with_tool("date", "exit 1"))->ask(on('Q', "k 1")), "! bad");
+  const StoppedTool stopped(scratch_.path());
+  const auto slow = open(with_tool("stat", StoppedTool::script("/p.")));
+  slow->send("1 " + on('Q', "k 1") + "\n");
+  stopped.wait_until_there();
+  fs::rename(root_ / where_, root_ / ("sealed." + where_));
+  stopped.go();
+  EXPECT_EQ(slow->answer("1"), "! sealed");
+}
+
 TEST_P(ShellStoreStops, AStoppedBeginnerFindsTheStoreThatOthersBegan) {
   const StoppedTool stopped(scratch_.path());
   ShellSession slow(shell_, with_tool("ln", StoppedTool::script("/incarnation")));

@@ -44,11 +44,12 @@ try_write() {
 
 # Reports the seconds since the last heartbeat or grant.  Both rename the pointer, but so do refused clients.  The empty
 # file q.GRANTS.BEATS therefore records when this state was first reported, and the older of the two files counts.
-# A report passes a third argument, and creates no such file.
+# A report passes a third argument, and creates no such file.  If the pointer is renamed meanwhile, its age is 0.
 tell_quiet() {
   grants=${value#*;n=}; grants=${grants%%;*}; case $grants in ''|*[!0-9]*) grants=0;; esac;
   seen=$lock/q.$grants.${pointer##*.}; now=$(date +%s); longest=-1;
   test -e "$seen" || test -n "$field1" || { set +f; set -- "$lock"/q.*; set -f; rm -f "$@"; true > "$seen"; };
   for file in "$lock/p.$pointer" "$seen"; do test -e "$file" || continue; then=$(stat -c %Z "$file" || stat -f %c "$file");
     case $now:$then in :*|*:|*[!0-9:]*) ;; *) test $((now - then)) -le $longest || longest=$((now - then));; esac; done;
-  answer='! bad'; test $longest -lt 0 || answer="= $longest"; };
+  test $longest -lt 0 || { answer="= $longest"; return; };
+  old=$pointer; look; case $answer$pointer in "=$old") answer='! bad';; =*) answer='= 0';; esac; };
