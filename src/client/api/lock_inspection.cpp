@@ -76,7 +76,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
     const auto longest = std::min<std::chrono::milliseconds>(limit_.least, std::chrono::hours(1));
     run_step({.limit = limit_,
               .begin = [this] { read_again(); },
-              .on_change = [this] { check_handshakes(); },
+              .on_change = [this] { lock_ ? check_times() : check_handshakes(); },
               .ends_if_hopeless = true,
               .awaits_slow_servers = limit_.may_grow() ? kSlowLoginLimit : longest},
              [this](bool) {
@@ -95,7 +95,9 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
   void on_new_members() override {
-    if (requester_ && !lock_) {
+    if (lock_) {
+      end_step();
+    } else if (requester_) {
       read_again();
     }
   }
@@ -193,22 +195,43 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
   void ask_for_times() {
-    const auto on_told = replies_.only([this](const Told& told) {
-      times_.add(told);
-      if (--unanswered_ == 0) {
-        end_step();
-      }
-    });
     for (const auto& [server, one] : shown_) {
-      if (cluster().servers().takes_requests(server)) {
-        const Where where = cluster().servers().place(server);
-        unanswered_ += 2;
-        cluster().ask(server, ListHolds{where, name()}, on_told);
-        cluster().ask(server, AskQuiet{where, name()}, on_told);
-      }
+      ask_once(server);
     }
     times_limit_.set_after(std::chrono::ceil<std::chrono::milliseconds>(std::max<Nanoseconds>(
         kHolderTimesLimit, ReplyDelay::kTolerance * cluster().load().reply_delay())));
+  }
+
+  void ask_once(std::size_t server) {
+    if (!cluster().servers().takes_requests(server) || !asked_.insert(server).second) {
+      return;
+    }
+    const auto on_told = replies_.only([this](const Told& told) {
+      times_.add(told);
+      --unanswered_;
+      check_times();
+    });
+    const Where where = cluster().servers().place(server);
+    unanswered_ += 2;
+    cluster().ask(server, ListHolds{where, name()}, on_told);
+    cluster().ask(server, AskQuiet{where, name()}, on_told);
+  }
+
+  // A server that has missed the grant reports no silence, so the slower servers are then needed.
+  void check_times() {
+    if (unanswered_ > 0) {
+      return;
+    }
+    bool awaits_login = false;
+    if (!times_.silences.empty() && times_.silences.size() < majority(servers_)) {
+      for (std::size_t server = 0; server < cluster().size(); ++server) {
+        ask_once(server);
+      }
+      awaits_login = std::ranges::any_of(cluster().servers(), &GroupServer::is_unheard);
+    }
+    if (unanswered_ == 0 && !awaits_login) {
+      end_step();
+    }
   }
 
   const TimeLimit limit_;
@@ -220,6 +243,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
   bool has_checked_group_ = false;
   std::optional<LockStatus> lock_;
   HolderTimes times_;
+  std::set<std::size_t> asked_;  // These servers have been asked for the times.
   std::size_t unanswered_ = 0;
   Timer retry_{runtime(), [this] { retry_failed_reads(); }};
   Timer grace_{runtime(), [this] { on_read(); }};
