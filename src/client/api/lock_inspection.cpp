@@ -195,43 +195,45 @@ class LockInspection final : public LockOperation, private GroupFollower {
   }
 
   void ask_for_times() {
-    for (const auto& [server, one] : shown_) {
-      ask_once(server);
-    }
     times_limit_.set_after(std::chrono::ceil<std::chrono::milliseconds>(std::max<Nanoseconds>(
         kHolderTimesLimit, ReplyDelay::kTolerance * cluster().load().reply_delay())));
+    check_times();
+  }
+
+  // The servers that were read may report too few silences, for example if one of them has no
+  // record of the lock. The slower servers are then asked too.
+  void check_times() {
+    const bool needs_more = !times_.silences.empty() && times_.silences.size() < majority(servers_);
+    bool is_waiting = false;
+    for (std::size_t server = 0; server < cluster().size(); ++server) {
+      if (needs_more || shown_.contains(server)) {
+        ask_once(server);
+        is_waiting = is_waiting || may_answer(server);
+      }
+    }
+    if (!is_waiting) {
+      end_step();
+    }
   }
 
   void ask_once(std::size_t server) {
-    if (!cluster().servers().takes_requests(server) || !asked_.insert(server).second) {
+    if (!cluster().servers().takes_requests(server) || !unanswered_.try_emplace(server, 2).second) {
       return;
     }
-    const auto on_told = replies_.only([this](const Told& told) {
+    const auto on_told = replies_.only([this, server](const Told& told) {
       times_.add(told);
-      --unanswered_;
+      --unanswered_[server];
       check_times();
     });
     const Where where = cluster().servers().place(server);
-    unanswered_ += 2;
     cluster().ask(server, ListHolds{where, name()}, on_told);
     cluster().ask(server, AskQuiet{where, name()}, on_told);
   }
 
-  // A server that has missed the grant reports no silence, so the slower servers are then needed.
-  void check_times() {
-    if (unanswered_ > 0) {
-      return;
-    }
-    bool awaits_login = false;
-    if (!times_.silences.empty() && times_.silences.size() < majority(servers_)) {
-      for (std::size_t server = 0; server < cluster().size(); ++server) {
-        ask_once(server);
-      }
-      awaits_login = std::ranges::any_of(cluster().servers(), &GroupServer::is_unheard);
-    }
-    if (unanswered_ == 0 && !awaits_login) {
-      end_step();
-    }
+  [[nodiscard]] bool may_answer(std::size_t server) const {
+    const ServerList& servers = cluster().servers();
+    return servers.takes_requests(server) ? unanswered_.at(server) > 0
+                                          : servers[server].is_unheard();
   }
 
   const TimeLimit limit_;
@@ -243,8 +245,7 @@ class LockInspection final : public LockOperation, private GroupFollower {
   bool has_checked_group_ = false;
   std::optional<LockStatus> lock_;
   HolderTimes times_;
-  std::set<std::size_t> asked_;  // These servers have been asked for the times.
-  std::size_t unanswered_ = 0;
+  std::map<std::size_t, int> unanswered_;  // It has each server that was asked for the times.
   Timer retry_{runtime(), [this] { retry_failed_reads(); }};
   Timer grace_{runtime(), [this] { on_read(); }};
   Timer times_limit_{runtime(), [this] { end_step(); }};

@@ -182,21 +182,32 @@ dashboard a majority.*Lock servers server read error none s1: .*damaged.*job suc
 END
 }
 
+# Server LATE logs in only after the other two have returned the lock. Server ASKED first runs COMMAND when it is asked for
+# the age of the heartbeat.
+inspect_shows_age() { # LATE ASKED COMMAND
+  mkdir tools
+  printf '#!/bin/sh\n%s\n: >%s/asked\nexec %s "$@"\n' "$3" "$PLACE" "$(command -v date)" >tools/date
+  chmod +x tools/date
+  echo "export SESSION=\$\$ PATH=$PLACE/tools:\$PATH" | server_profile "$2"
+  echo "until test -e $PLACE/asked; do sleep 0.05; done" | server_profile "$1"
+  DEXLOCK_KEEPER_IDLE=0 python3 -c 'import dexlock; print(dexlock.inspect("other"))' | tee shown
+  grep -q 'silent_for=[0-9]' shown
+}
+
 # inspect waits only three seconds for the ages.
 # bats test_tags=timed
 @test "inspect asks a late server for the age of a heartbeat if another one has missed the lock" {
-  export DEXLOCK_KEEPER_IDLE=0
   sshd_stop 3
-  get-lock other 600 0 20
+  DEXLOCK_KEEPER_IDLE=0 get-lock other 600 0 20
   sshd_start 3
-  # Server 2 logs in only after the other two have returned the lock, and server 1 has been asked for the age.
-  mkdir tools
-  printf '#!/bin/sh\n: >%s/asked\nexec %s "$@"\n' "$PLACE" "$(command -v date)" >tools/date
-  chmod +x tools/date
-  echo "PATH=$PLACE/tools:\$PATH" | server_profile 1
-  echo "until test -e $PLACE/asked; do sleep 0.05; done" | server_profile 2
-  run -0 python3 -c 'import dexlock; print(dexlock.inspect("other"))'
-  [[ $output == *silent_for=[0-9]* ]]
+  inspect_shows_age 2 1 true
+}
+
+# bats test_tags=timed
+@test "inspect asks a late server for the age of a heartbeat if another one disconnects" {
+  hold_on_all_servers other
+  # shellcheck disable=SC2016
+  inspect_shows_age 2 1 'kill -KILL "$SESSION"'
 }
 
 runs_on_all_servers() {

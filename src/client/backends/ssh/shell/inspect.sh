@@ -44,7 +44,7 @@ try_write() {
 
 # Reports the seconds since the last heartbeat or grant.  Both rename the pointer, but so do refused clients.  The empty
 # file q.GRANTS.BEATS therefore records when this state was first reported, and the older of the two files counts.
-# A report passes a third argument, and creates no such file.  If the pointer is renamed meanwhile, its age is 0.
+# A report passes a third argument, and creates no such file.  A pointer that is renamed meanwhile has the age 0.
 tell_quiet() {
   grants=${value#*;n=}; grants=${grants%%;*}; case $grants in ''|*[!0-9]*) grants=0;; esac;
   seen=$lock/q.$grants.${pointer##*.}; now=$(date +%s); longest=-1;
