@@ -76,6 +76,8 @@ crash_job() {
   touch hang
   on_host web beside job "${JOB[@]}"
   eventually grep -q started job.out
+  # Reports skip a slow server, so any two servers must know the age of the heartbeat.
+  eventually all_servers_agree job
   kill -KILL -- "-${PID[job]}"
 }
 
@@ -130,6 +132,7 @@ END
 @test "a late job that another command blocks, and then a snooze" {
   beside cleanup dex-lock run --timeout 10 --stop-timeout 60 job -- sh -c 'echo started; exec sleep 1d'
   eventually grep -q started cleanup.out
+  eventually all_servers_agree job
   views_show <<END
 list      job held [0-9]+ .*pid ${PID[cleanup]}
 json      "held":true.*"lapsed":false
