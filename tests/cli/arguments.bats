@@ -21,7 +21,7 @@ refused() {
 
 nothing_was_written() {
   [ ! -e "$DEXLOCK_STATE" ]
-  [ -z "$(ls -A "$HOME")" ]
+  [ "$(ls -A "$HOME")" = .config ]
 }
 
 @test "names outside the allowed set are refused before anything is written" {

@@ -4,6 +4,7 @@ bats_require_minimum_version 1.5.0
 setup() {
   load ../lib/place.bash
   place_setup
+  empty_home
 }
 
 teardown() {
@@ -31,6 +32,7 @@ as_other() {
 }
 
 @test "users of one machine: each has locks of its own, and run --verbose and status say so" {
+  local_locks
   run -0 --separate-stderr dex-lock run --verbose job -- true
   [[ $stderr == *"lock scope: only user $(id -un) on this machine"* ]]
   run -0 --separate-stderr dex-lock run job -- true
@@ -48,9 +50,11 @@ as_other() {
   write_script session <<'END'
 mount -t tmpfs none /var/tmp
 exec setpriv --reuid 65533 --regid 65533 --clear-groups env -u DEXLOCK_STATE HOME="$1" sh -ec '
+  export DEXLOCK_LOCAL=1
   get-lock --owner first job 600
   env -u HOME dex-lock run --try job -- echo "second holder" || echo "status $?"
   dex-lock run --try job -- echo "second holder" || echo "status $?"
+  unset DEXLOCK_LOCAL
   mkdir -p ~/.config/dex-lock
   echo "dir:$HOME/store" >~/.config/dex-lock/lock_servers
   env -u HOME dex-lock status'
@@ -106,6 +110,7 @@ END
   two_users
   echo 'setpriv --reuid 65533 --regid 65533 --clear-groups get-lock job; exit $?' >plain
   chmod +x plain
+  local_locks
   DEXLOCK_STATE=$SHARED/one HOME=$SHARED/one run -0 --separate-stderr bash -c './plain; exit $?'
   [[ $stderr == *"script without a #! line"*"--owner"* ]]
 }
@@ -119,7 +124,8 @@ END
   mv home/.config/dex-lock/lock_servers.txt home/.config/dexlock/lock_servers
   run -125 --separate-stderr dex-lock run job -- true
   [[ $stderr == *".config/dexlock/lock_servers"*"move it to"*".config/dex-lock"* ]]
-  rm home/.config/dexlock/lock_servers
+  mv home/.config/dexlock/lock_servers home/.config/dex-lock
+  echo "dir:$PLACE/store" >home/.config/dex-lock/lock_servers
   run -0 --separate-stderr dex-lock run job -- true
   [ -z "$stderr" ]
 }

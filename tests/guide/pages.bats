@@ -26,11 +26,13 @@ needs_server() {
 }
 
 @test "tutorial" {
+  empty_home
   follow tutorial
   [ -z "$(ls -A "$HOME")" ]
 }
 
 @test "readme" {
+  empty_home
   follow readme README.md
 }
 

@@ -1,9 +1,13 @@
-# A place of its own for one test of the commands: no configuration, a home and a state directory that
-# are empty, the commands on PATH; and programs that run beside the test.
+# A place of its own for one test of the commands: an empty state directory, a home directory whose
+# configuration lists the store $PLACE/state/store, the commands on PATH; and programs that run beside the test.
+# DEXLOCK_CONF and DEXLOCK_SERVERS replace that list. A test that uses another of the searched directories calls
+# empty_home first.
 #
 #   place_setup                  for setup(); the directory is $PLACE
 #   place_teardown               for teardown(): ends what runs beside the test, frees what was frozen,
 #                                unmounts what was mounted in $PLACE
+#   empty_home                   removes that configuration
+#   local_locks                  selects this user's local locks instead of any servers, until `configured`
 #   write_script NAME            stdin becomes $PLACE/NAME, a program run by /bin/sh: an owner of its own
 #   one_store                    configures the directory $PLACE/store as the only lock server, so that
 #                                other state directories are other hosts
@@ -44,9 +48,25 @@ place_setup() {
   PLACE=$BATS_TEST_TMPDIR/place
   mkdir -m 700 "$PLACE" "$PLACE/home" "$PLACE/bin"
   unset DEXLOCK_AS DEXLOCK_CONF DEXLOCK_OWNER DEXLOCK_TOKEN DEXLOCK_TOKENS DEXLOCK_NAME DEXLOCK_SSH verbose
-  unset DEXLOCK_GROUP XDG_CONFIG_HOME XDG_STATE_HOME
+  unset DEXLOCK_GROUP DEXLOCK_LOCAL XDG_CONFIG_HOME XDG_STATE_HOME
   export PLACE HOME=$PLACE/home DEXLOCK_STATE=$PLACE/state PATH=$PLACE/bin:${DEXLOCK_BIN:?}:$PATH
+  mkdir -p "$HOME/.config/dex-lock"
+  echo "dir:$PLACE/state/store" >"$HOME/.config/dex-lock/lock_servers"
   cd "$PLACE" || return
+}
+
+# A list that the test itself has written there stays.
+empty_home() {
+  local directory=$PLACE/home/.config/dex-lock
+  [ -f "$directory/lock_servers" ] && [ "$(<"$directory/lock_servers")" = "dir:$PLACE/state/store" ] || return 0
+  rm "$directory/lock_servers"
+  rmdir "$directory" "${directory%/*}" 2>/dev/null || true
+}
+
+local_locks() {
+  empty_home
+  unset DEXLOCK_CONF DEXLOCK_SERVERS
+  export DEXLOCK_LOCAL=1
 }
 
 place_teardown() {
@@ -87,6 +107,8 @@ listens_or_ended() {
 }
 
 configured() {
+  empty_home
+  unset DEXLOCK_LOCAL
   mkdir -p "$PLACE/conf"
   echo "$*" >"$PLACE/conf/lock_servers"
   export DEXLOCK_CONF=$PLACE/conf

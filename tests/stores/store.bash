@@ -14,6 +14,7 @@ load servers.bash
 setup() {
   local settings
   place_setup
+  empty_home
   TRAITS=$(server traits)
   STORE=test-$BATS_SUITE_TEST_NUMBER
   STOPPED=()
