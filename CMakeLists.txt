@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-project(dex-lock VERSION 0.8.0 LANGUAGES CXX
+project(dex-lock VERSION 0.9.0 LANGUAGES CXX
         DESCRIPTION "Network-wide locks from a majority of independent servers")
 
-set(DEXLOCK_DATE 2027-01-05)  # of this version, for the manual pages
+set(DEXLOCK_DATE 2027-01-09)  # of this version, for the manual pages
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -19,7 +19,7 @@ from ._reservations import Reservation
 from ._rlock import RLock
 from ._value import StoredValue
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 __all__ = [
     "AlreadyDone", "AsyncLock", "Busy", "Deadlock", "Error", "Leader", "LineFull", "Lock", "Lost", "NoMajority",
