@@ -137,7 +137,8 @@ write_conf() {
   shift
   mkdir -p "$folder"
   echo "$*" >"$folder/lock_servers"
-  echo "-F $SSHD_DIR/ssh_config" >"$folder/sshopt"
+  # A new group needs a user name. The option -l would override one that an entry has.
+  echo "-F $SSHD_DIR/ssh_config$([[ $* == *@* ]] || echo " -l $(id -un)")" >"$folder/sshopt"
   echo "${SSHD_REMOTE_PATH:-locks}" >"$folder/remote_path"
 }
 
