@@ -2,6 +2,7 @@
 # bats file_tags=plain
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/json.bash
 load ../lib/postgresql.bash
 load installed.bash
 
@@ -159,4 +160,17 @@ write_passfile() {
   write_passfile Hunter2-new
   command_exits_with 124 Hunter2-new
   finish_programs
+}
+
+@test "a program of 0.8.0 names its schema and its group, and inspects a lock" {
+  # shellcheck disable=SC2046  # The flags are separate arguments.
+  g++ -std=c++23 -O0 -Wall -Wextra -Wpedantic -Wno-missing-field-initializers -Werror "$BATS_TEST_DIRNAME/program-3.cpp" \
+    -o program-3 $(pkg-config --cflags --libs dexlock)
+  postgresql_setup
+  export DEXLOCK_SERVERS="$URL?lock_schema=locks"
+  dex-lock run report -- true
+  group=$(dex-lock status --json | json 'd["group"]')
+  [ "$(within "$PATIENCE" ./program-3 "$URL" "$group")" = 'token 2, 0 waiters' ]
+  run -1 within "$PATIENCE" ./program-3 "$URL" other
+  [[ $output == *"names group other"* ]]
 }

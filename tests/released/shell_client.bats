@@ -1,4 +1,4 @@
-# The shell clients of 0.4.0 to 0.7.0, and the files that they left on a client, a gateway and a native server.
+# The shell clients of 0.4.0 to 0.8.0, and the files that they left on a client, a gateway and a native server.
 #
 # In each sample, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
 # to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
@@ -86,6 +86,16 @@ replay_replies() {
 @test "the client of 0.7.0 acquires, transfers and releases through today's gateways" {
   use_sample 4
   check_released_client
+}
+
+@test "the client of 0.8.0 acquires, transfers and releases through today's gateways" {
+  use_sample 5
+  check_released_client
+}
+
+@test "holds of 0.8.0 continue after the client and its gateways are upgraded" {
+  use_sample 5
+  check_upgraded_holds
 }
 
 @test "holds of 0.7.0 continue after the client and its gateways are upgraded" {
@@ -184,4 +194,8 @@ check_direct_sample() { # NUMBER HOLDER
 
 @test "the stores and the hold of the direct mode of 0.7.0 continue after the upgrade" {
   check_direct_sample 2 'pid 4543 bash'
+}
+
+@test "the stores and the hold of the direct mode of 0.8.0 continue after the upgrade" {
+  check_direct_sample 3 'pid 21831 bash'
 }
