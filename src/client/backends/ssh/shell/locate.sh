@@ -10,6 +10,12 @@ is_same_directory() { test -d "$1" && test -d "$2" && test "$(cd -P "$1" && pwd 
 is_on_network() {
   case $(stat -f -c %T "$1" 2> /dev/null) in nfs*|cifs|smb*|*afs|ceph|lustre|gpfs|autofs|fuse*) return 0;; esac; return 1; };
 
+# Sets $mode if the directory $1 is missing and is to be private.  It keeps the umask below a directory that was prepared for a
+# group, which /tmp is not.  Otherwise, the parents that are created for it must not look like such a directory.
+choose_mode() {
+  test ! -d "$1" || return 0; one=$1; until test -d "$one"; do one=${one%/*}; one=${one:-/}; done;
+  case $(ls -ldL "$one" 2> /dev/null) in d????w??w[tT]*) ;; d????w*) return 0;; esac; mode=-m700; umask go-w; };
+
 # Only dex-lock can read a native store's group, but the file history appears with the first grant.
 has_group() {
   if test -e "$1/proposed" || test -e "$1/history"; then return 0; fi; test -e "$1/records" || return;
@@ -51,7 +57,7 @@ share_with_target() {
   one=$(cd -P "$place" && pwd -P).locks || return 0;
   if test "$looks" = 1; then test -d "$place.locks" || { beside=$one/dex-lock-store; return 0; };
   elif test -d "$one"; then test -d "$place.locks" || ln -s "$one" "$place.locks";
-  else mkdir -p "$place.locks" && ln -s "$place.locks" "$one"; fi 2> /dev/null;
+  else (choose_mode "$place.locks"; mkdir -p "$place.locks") && ln -s "$place.locks" "$one"; fi 2> /dev/null;
   test ! -d "$one" || is_same_directory "$one" "$place.locks" ||
     die unusable "there are two stores for one installation, in $place.locks and $one, so a lock could have two holders. Stop all jobs, then remove the one that they do not use"; };
 
@@ -128,6 +134,7 @@ locate_store() {
   test -z "${kind-}" || leave_installation;
   below='' other=''; case $root in /*) ;; *) choose_root;; esac;
   if ! has_group "$root"; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
+  test "$looks" != 0 || choose_mode "$root";
   if test -n "$other" && test "$looks" != 1; then link_other 2> /dev/null; refuse_two_stores; fi; };
 
 # With looks=2, a first pass changes nothing.  Links and markers are only added for a store that has a group.

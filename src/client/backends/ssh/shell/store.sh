@@ -28,7 +28,7 @@
 # shellcheck disable=SC2154  # the assignments
 LC_ALL=C; export LC_ALL; IFS=' '; set -fu; temps=0 blocked=- tested='' ways='file fsync dd perl python all none'
 # shellcheck disable=SC2034  # The login environment must not set these for inspect.sh.
-incarnation='' stage='' rehearsal=
+incarnation='' stage='' mode='' rehearsal=
 newline='
 '
 die() { printf '%s\n' "dex-lock 1 error $*" | { read -r line; printf '%s\n' "$line"; }; exit 1; }
@@ -52,7 +52,7 @@ serve_nothing() {                             # to those who only look
     case $verb in N) answer=ok;; P) eval "$rest"; answer=ok;; S) tell_facts;; W) try_write;; *) answer='! gone';; esac; echo "$id $answer"; done; exit; }
 # shellcheck disable=SC3013  # A shell without -ef only needs locate.sh more often.
 is_located() {                                # This fails if locate.sh or systems.sh may be needed.
-  test "$kind$older_root" = files && test -d /proc/sys/kernel && has : && test ! -e "${root%/}.locks" || return
+  test "$kind$older_root" = files && test -d "$root" && test -d /proc/sys/kernel && has : && test ! -e "${root%/}.locks" || return
   test -e "$root/proposed" || test -e "$root/history" || { test "$misread${root%%/*}" = '' && test ! -e "$root/bin" &&
     test "$root" = "${root#*/dex-lock-*[0-9].[0-9]*.[0-9]}"; } || return
   case $root in .*) test "$PWD" = "${HOME-}" || test "$root" -ef "${HOME-}/$root";; esac; }
@@ -68,9 +68,10 @@ case $format in
 *) die format "$root/format has an unsupported format or version";; esac
 for one in printf mv mkdir rm ln; do has $one || { echo "dex-lock 1 error unsafe missing $one"; exit 1; }; done
 place=$root; test -z "$nothing" || until test -e "$place"; do place=${place%/*}; place=${place:-/}; done
-test -d "$place" || why=$(mkdir -p "$root" 2>&1) || die unusable "$why"
+# shellcheck disable=SC2086  # locate.sh sets $mode to an option or to nothing.
+test -d "$place" || why=$(mkdir -p $mode "$root" 2>&1) || die unusable "$why"
 dir=; { cd "$place" && dir=$PWD && cd /; } 2> /dev/null
-case $dir in *"$newline"*|[!/]*|'') die unusable "$root cannot be entered";; esac
+case $dir in *"$newline"*|[!/]*|'') die unusable "$root cannot be entered. Log in as the account that owns it";; esac
 # The first way that works, and that fails where it must: nothing can sync /proc/uptime.  Some say that they did, since
 # they sync(2) the whole machine instead, which reports no write error.
 for sync_by in $ways; do
