@@ -23,7 +23,19 @@ load_direct_config() {
   text=$remote_path && split_words "$conf/remote_path"
   case $words in *"$newline"?*) fail 78 "$conf/remote_path must have one path; put it in quotes if it has spaces" ;; esac
   [ -n "$words" ] || [ ! -e "$conf/remote_path" ] || fail 78 "$conf/remote_path is empty; put one path in it, or remove the file"
-  usual_root=${words%"$newline"} servers='' entries=$newline count=0 IFS=$newline
+  usual_root=${words%"$newline"}
+  load_servers
+  store_sources=$library/store
+  [ -d "$store_sources" ] || store_sources=$library/../../../src/client/backends/ssh/shell
+  [ -r "$store_sources/store.sh" ] || fail 78 "cannot read $library/store; unpack the whole archive of the shell client"
+  [ -r "$library/payload.sh" ] || fail 78 "cannot read $library/payload.sh; unpack the whole archive of the shell client"
+  # shellcheck source=/dev/null
+  . "$library/payload.sh"
+}
+
+# Checks the entries in $listed, and sets $unnamed to the first that leads each user to another store.
+load_servers() {
+  servers='' entries=$newline count=0 unnamed='' named_list='' IFS=$newline
   for server in $listed; do
     case $server in ssh://*) ;; *:/*) fail 78 "the direct mode needs SSH servers, and \"$server\" is not one; list gateways in $conf/gateways" ;; esac
     split_server && word=$address && check_address 'lock server'
@@ -33,16 +45,28 @@ load_direct_config() {
     case $program:$entries in init-lock:*"$newline$entry$newline"*)
       fail 78 "the lock server $server is listed twice, but has only one vote; list each server of the group once" ;;
     esac
+    part=$server
+    if [ -z "$ssh_user" ] && [ "$address" = "${address#*@}" ] && [ "$root" = "${root#/}" ]; then
+      unnamed=${unnamed:-$server} part=${server%"${server#ssh://}"}locks@${server#ssh://}
+    fi
+    named_list="$named_list $part"
     servers=$servers$server$newline entries=$entries$entry$newline count=$((count + 1))
   done
   IFS=$blanks$newline majority=$((count / 2 + 1))
   [ "$count" -le 9 ] || fail 78 "the direct mode allows nine lock servers, and $count are listed; three or five are enough"
-  store_sources=$library/store
-  [ -d "$store_sources" ] || store_sources=$library/../../../src/client/backends/ssh/shell
-  [ -r "$store_sources/store.sh" ] || fail 78 "cannot read $library/store; unpack the whole archive of the shell client"
-  [ -r "$library/payload.sh" ] || fail 78 "cannot read $library/payload.sh; unpack the whole archive of the shell client"
-  # shellcheck source=/dev/null
-  . "$library/payload.sh"
+}
+
+# If the directory has changed and leads elsewhere, a holder renews and releases on the servers that it had before.
+return_to_former_servers() {
+  case $program:$former_scope in init-lock:*) return ;; *:'direct '*) ;; *) return ;; esac
+  listed=''
+  {
+    read -r line && read -r line && IFS='' read -r usual_root
+    while IFS='' read -r line; do listed=$listed$line$newline; done
+  } <"$config_file"
+  scope=$former_scope retry=$gateway
+  load_servers
+  load_group
 }
 
 # Sets $address and $root for $server, and $entry to a file name for them.
@@ -462,6 +486,14 @@ refuse_duplicate() {
 # The servers are not listed, because the advice for a lost store would be wrong if only the configuration is mistaken.
 refuse_group() { advise_on_group && refuse 78 "$1. $advice"; }
 
+refuse_unnamed() {
+  [ -z "${DEXLOCK_SERVERS+set}" ] && part=$conf_path/lock_servers || part=DEXLOCK_SERVERS
+  refuse 78 "cannot form a new group, because $unnamed has no user name, so each user of this machine would get separate locks
+name the account that stores the locks in $part, as in:$named_list
+or set remote_path to an absolute path
+if these servers already have locks, name the account that has them"
+}
+
 # A group consists of the stores that all listed servers had when it was formed. Each store accepts one proposal, and a
 # group becomes active only after all its members have accepted it. Its ID has the first six digits and the last digit of each
 # member's, so another list gives another ID. The stores that one call creates differ only at the end.
@@ -470,6 +502,7 @@ form_group() {
   [ -z "$group" ] || refuse_group "a majority of the servers is empty, but this client expects the locks of group $group"
   [ "$connected" -eq "$count" ] || { needs_all=1 awaits_all=1 && ask_all connect; survey_groups; }
   [ -z "$found" ] || return 0
+  [ -z "$unnamed" ] || refuse_unnamed
   refuse_duplicate
   [ "$connected" -eq "$count" ] || give_up 'the first use needs every lock server'
   [ -z "$only_looks" ] || reply 'done'
@@ -716,5 +749,6 @@ explain_failure() {
   may_have_acted=''
   [ ! -f "$scratch/wrote" ] || may_have_acted=1
   [ "$code" != late ] || sleep 0 2>/dev/null || code=78 text='cannot wait for the servers; check that the sleep command works'
+  [ "$code:$purpose" != 78:hold ] || return_to_former_servers
   case $code in 64 | 7[478]) ;; late) plan_retry && retry='' code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
 }

@@ -87,8 +87,9 @@ print_input() {
     payload="{ $payload IFS=' ' newline='$newline'; set -fu$newline$renewal_program${newline}serve_renewal $request 2>/dev/null; exit; }$newline"
     printf '%s\n%s' "${#payload}" "$payload"
   else
-    # Neither dex-show nor a client with a configured group creates a store.
-    looks=${only_looks:-${is_group_configured:+2}}
+    # A call that may not form a group creates no store.
+    looks=$is_group_configured$former_scope$unnamed
+    looks=${only_looks:-${looks:+2}}
     payload="root='$root' connection=$connection kind=direct native=0 unsynced=0 looks=${looks:-0} older_root= misread= $payload$newline$store_program"
     printf '%s\n%s%s\n0 P %s\n1 %s\n' "${#payload}" "$payload" "$locate_program" "$lesson" "$request"
   fi

@@ -13,6 +13,7 @@ setup() {
     "$CLIENT/get-lock" "$CLIENT/../lib/direct.sh"
   configured s1
   echo none >conf/gateways
+  echo -l locks >conf/sshopt
   export LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$top/tests/lib/local-server
   machine first 0 900000000
 }

@@ -11,6 +11,7 @@ setup() {
   mkdir -p s1 s2 s3 conf
   echo s1 s2 s3 >conf/lock_servers
   echo none >conf/gateways
+  echo -l locks >conf/sshopt
 }
 
 teardown() {

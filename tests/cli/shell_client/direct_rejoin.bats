@@ -9,6 +9,7 @@ setup() {
   mkdir s1 s2 s3
   configured s1 s2 s3
   echo none >conf/gateways
+  echo -l locks >conf/sshopt
   on a init-lock
   eventually renews_on s1 s2 s3
 }

@@ -13,6 +13,7 @@ setup() {
   mkdir s1
   configured s1
   echo none >conf/gateways
+  echo -l locks >conf/sshopt
   cat >bin/server <<END
 #!/bin/bash
 exec "$BATS_TEST_DIRNAME/../../lib/local-server" "\${@//\/bin\/sh/\$TESTED_SHELL}"

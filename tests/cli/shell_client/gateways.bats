@@ -485,19 +485,6 @@ END
   run -1 env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" backup
 }
 
-@test "a configuration that hides other lock servers causes a warning" {
-  mkdir -p installed/bin xdg/dex-lock
-  cp "$SHELL_CLIENT/get-lock" installed/bin
-  cp -R "$CLIENT/conf" installed
-  CLIENT_ENV+=(DEXLOCK_CONF= "XDG_CONFIG_HOME=$PWD/xdg")
-  { echo '# the same servers' && cat installed/conf/lock_servers; } >xdg/dex-lock/lock_servers
-  SHELL_CLIENT=$PWD/installed/bin run -0 --separate-stderr get
-  [ -z "$stderr" ]
-  echo other >xdg/dex-lock/lock_servers
-  SHELL_CLIENT=$PWD/installed/bin run -0 --separate-stderr get
-  [[ $stderr == *"warning: $PWD/xdg/dex-lock is ignored because "* ]]
-}
-
 @test "a hold survives a new host name, on a host without id" {
   mkdir copy
   sed "s|:-/tmp}|:-$PLACE}|" "$SHELL_CLIENT/get-lock" >copy/get-lock

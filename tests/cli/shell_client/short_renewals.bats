@@ -10,6 +10,7 @@ setup() {
   mkdir -p s1 conf tools
   echo s1 >conf/lock_servers
   echo none >conf/gateways
+  echo -l locks >conf/sshopt
   cat >server <<'END'
 #!/bin/bash
 [ "$1" != -V ] || exit 0

@@ -17,6 +17,7 @@ setup_file() {
 
 setup() {
   place_setup
+  empty_home
 }
 
 teardown() {
@@ -117,9 +118,11 @@ direct_conf() {
   direct_conf "$TREE/conf" from-tree
   for directory in "$HOME/.config/dex-lock" "$TREE/bindings/sh/conf"; do
     direct_conf "$directory" released
-    run -0 "$TREE/bin/init-lock"
+    "$TREE/bin/init-lock"
+    run -78 "$TREE/bin/get-lock" x 600
     [[ $output == *"$TREE/conf is ignored"* ]]
-    DEXLOCK_CONF=$directory "$TREE/bin/init-lock"
+    DEXLOCK_CONF=$directory "$TREE/bin/get-lock" x 600
+    "$TREE/bin/release-lock" x
     rm -r "$directory"
   done
   DEXLOCK_SERVERS=dir:/locks run -78 "$TREE/bin/init-lock"

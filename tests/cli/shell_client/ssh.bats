@@ -185,6 +185,19 @@ has_one_socket() {
   eventually has_one_socket
 }
 
+# If a login exits while it is being closed, ssh falls back to a new login.
+@test "closing an old login connects to no other host" {
+  use_one_server gateway
+  write_script recorded <<<'case $* in *" -O stop "*) ssh -G "$@" >settings.new; mv settings.new settings ;; esac; exec ssh "$@"'
+  CLIENT_ENV+=(DEXLOCK_SSH=recorded)
+  get x
+  client release-lock x
+  shift_clock 60
+  get y
+  eventually test -s settings
+  grep -qx 'proxycommand false' settings
+}
+
 @test "after a gateway's own error, new requests log in again, and a holder can return to its connection" {
   use_one_server gateway
   echo "! rm $PLACE/full 2>/dev/null || { echo 'dex-lock: cannot write' >&2; exit 74; }" >>"$SSHD_DIR/1/profile"
