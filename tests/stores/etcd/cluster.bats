@@ -205,6 +205,38 @@ END
   [ -n "$(ctl get /dex-lock/v1/lock/kept)" ]
 }
 
+@test "a lock with an outcome outlasts its history, and stays until prune finds it idle" {
+  echo "etcd_idle 1s" >"$DEXLOCK_CONF/options"
+  dex-lock run job -- true
+  eventually 60 eval '[ -z "$(ctl get --prefix /dex-lock/v1/past/job)" ]'
+  [[ $(ctl get -w fields /dex-lock/v1/lock/job) == *'"Lease" : 0'* ]]
+  dex-lock prune --idle 1h --yes
+  dex-lock check job --succeeded-within 1h --patience 60
+  dex-lock prune --idle 1s --yes
+  [ -z "$(ctl get /dex-lock/v1/lock/job)" ]
+}
+
+@test "renewals, restored and prune adapt to a lower --max-txn-ops" {
+  etcd_start_all_anew http --max-txn-ops 16
+  eventually 60 healthy
+  PYTHONPATH=$BATS_TEST_DIRNAME/../../../bindings/python within 120 python3 -B -c '
+import contextlib, dexlock, json, subprocess, time
+def renewed():
+    locks = json.loads(subprocess.check_output(["dex-lock", "list", "--json"]))["locks"]
+    return all((lock["holders"][0]["heartbeat"] or 0) >= 2 for lock in locks)
+with contextlib.ExitStack() as held:
+    for number in range(40):
+        held.enter_context(dexlock.Lock("user:%d" % number, timeout=15))
+    while not renewed():
+        time.sleep(0.5)'
+  dex-lock restored --above 1000000 --yes
+  [ "$(dex-lock run user:39 -- printenv DEXLOCK_TOKEN)" -gt 1000000 ]
+  dex-lock prune --idle 1h --yes
+  [ "$(dex-lock list | grep -c ^user:)" -eq 40 ]
+  dex-lock prune --idle 0 --yes
+  [ -z "$(ctl get --prefix /dex-lock/v1/lock/)" ]
+}
+
 @test "tokens of a lock that was moved here rise too when its record is removed" {
   mkdir "$BATS_TEST_TMPDIR/old"
   echo "dir:$BATS_TEST_TMPDIR/store" >"$BATS_TEST_TMPDIR/old/lock_servers"

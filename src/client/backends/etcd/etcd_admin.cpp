@@ -12,23 +12,37 @@
 #include "client/backends/etcd/rules/etcd_group.hpp"
 #include "client/backends/etcd/rules/etcd_sight.hpp"
 #include "client/engine/cluster.hpp"
+#include "os/wall_time.hpp"
 #include "protocol/paxos/later_epoch.hpp"
+#include "protocol/record/record_fields.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/past_hold.hpp"
 
 namespace dexlock {
 namespace {
 
-// This many records of the largest size stay below etcd's limits of 128 operations and 1.5 MiB.
+// This many of the largest records stay below etcd's default limits of 128 operations and 1.5 MiB.
 constexpr std::int64_t kEtcdRecordsPerRewrite = 64;
 constexpr int kEtcdRewriteFailuresMax = 20;
 // Reading a lock takes four of those operations.
 constexpr std::size_t kEtcdLocksPerRemoval = 32;
 
-// A lock without a history entry has never been held, or not within `etcd_idle`.
-std::chrono::seconds idle_time_of(const std::vector<EtcdKeyValue>& history,
+// etcd refuses a transaction that exceeds --max-txn-ops, and no request reveals that limit. The
+// callers therefore repeat a refused transaction with half as many locks.
+bool is_txn_refused(const EtcdCalls::Outcome& outcome) {
+  return !outcome && outcome.error().kind == EtcdTrouble::Kind::refused;
+}
+
+// The history expires after `etcd_idle`, but the record may still have the time of its last run.
+std::chrono::seconds idle_time_of(const std::vector<EtcdKeyValue>& record,
+                                  const std::vector<EtcdKeyValue>& history,
                                   std::chrono::milliseconds now) {
   std::chrono::seconds idle{kIdleSecondsMax};
+  const auto durable = record.empty() ? std::nullopt : parse_durable(record.front().value);
+  if (history.empty() && durable && durable->value->last_run) {
+    const JobOutcome& run = durable->value->last_run->outcome;
+    idle = std::chrono::floor<std::chrono::seconds>(now - unix_time_of(run.started) - run.duration);
+  }
   for (const EtcdKeyValue& entry : history) {
     if (const auto hold = parse_past_hold(entry.value); hold && hold->to) {
       idle = std::min(idle, std::chrono::floor<std::chrono::seconds>(now - *hold->to));
@@ -39,8 +53,9 @@ std::chrono::seconds idle_time_of(const std::vector<EtcdKeyValue>& history,
 
 // Adds the removal of a lock to `txn`, unless the lock has been used since the plan was made.
 bool add_removal(const EtcdKeys& keys, const EtcdSight& seen, const Ballot& planned, EtcdTxn& txn) {
-  if (seen.record_revision == 0 || seen.durable.accepted != planned || !is_idle(seen.durable) ||
-      !seen.ticket_revisions.empty() || !seen.beat_keys.empty()) {
+  if (seen.record_revision == 0 || seen.durable.accepted != planned ||
+      !is_disposable(seen.durable.value) || !seen.ticket_revisions.empty() ||
+      !seen.beat_keys.empty()) {
     return false;
   }
   const EtcdRange tickets = keys.tickets();
@@ -80,7 +95,8 @@ class EtcdRemoval : public std::enable_shared_from_this<EtcdRemoval> {
       for (const RemoveRecords::Lock& lock : part) {
         std::ranges::move(sight_ranges({prefix_, lock.name}), std::back_inserter(reading.ranges));
       }
-      transact(std::move(reading), [this, part](const EtcdOutcome& seen) { remove(part, seen); });
+      transact(part, std::move(reading),
+               [this, part](const EtcdOutcome& seen) { remove(part, seen); });
     }
   }
 
@@ -99,7 +115,7 @@ class EtcdRemoval : public std::enable_shared_from_this<EtcdRemoval> {
     if (count == 0) {
       return;
     }
-    transact(std::move(txn), [this, locks, count](const EtcdOutcome& outcome) {
+    transact(locks, std::move(txn), [this, locks, count](const EtcdOutcome& outcome) {
       if (outcome.succeeded && removed_) {
         *removed_ += count;
       } else if (!outcome.succeeded && count > 1) {
@@ -108,13 +124,15 @@ class EtcdRemoval : public std::enable_shared_from_this<EtcdRemoval> {
     });
   }
 
-  void transact(EtcdTxn txn, std::function<void(const EtcdOutcome&)> then) {
+  void transact(Locks locks, EtcdTxn txn, std::function<void(const EtcdOutcome&)> then) {
     ++unanswered_;
     calls_.transact(std::move(txn), runtime_.steady_now() + kEtcdAskLimit,
-                    [this, self = shared_from_this(),
+                    [this, self = shared_from_this(), locks,
                      then = std::move(then)](const EtcdCalls::Outcome& outcome) {
                       if (outcome) {
                         then(*outcome);
+                      } else if (is_txn_refused(outcome) && locks.size() > 1) {
+                        remove_in_parts(locks, (locks.size() + 1) / 2);
                       } else if (removed_) {
                         removed_ = std::unexpected(outcome.error());
                       }
@@ -171,8 +189,8 @@ class EtcdAdmin final : public ExternalAdmin {
         TRY(add_rewrites(records, epoch, unread.key, txn));
       }
       if (!txn.puts.empty()) {
-        TRY(write(txn, failures));
-      } else if (std::ssize(records) < kEtcdRecordsPerRewrite) {
+        TRY(write(txn, failures, unread.limit));
+      } else if (std::ssize(records) < unread.limit) {
         return {};
       } else {
         unread.key = records.back().key + '\0';
@@ -201,14 +219,25 @@ class EtcdAdmin final : public ExternalAdmin {
 
   AdminResult<std::vector<std::chrono::seconds>> idle_times(const Where& /*where*/,
                                                             const ReadIdleTimes& step) override {
-    EtcdTxn txn;
-    for (const std::string& name : step.names) {
-      txn.ranges.push_back(EtcdKeys{link_.said.prefix, name}.pasts());
-    }
-    TRY_ASSIGN(const auto seen, read(txn));
     std::vector<std::chrono::seconds> times;
-    for (const auto& history : seen.ranges) {
-      times.push_back(idle_time_of(history, link_.calls.wall_time()));
+    for (std::size_t count = step.names.size(); times.size() < step.names.size();) {
+      count = std::min(count, step.names.size() - times.size());
+      EtcdTxn txn;
+      for (const std::string& name : std::span(step.names).subspan(times.size(), count)) {
+        const EtcdKeys keys{link_.said.prefix, name};
+        txn.ranges.push_back({.key = keys.record()});
+        txn.ranges.push_back(keys.pasts());
+      }
+      TRY_ASSIGN(const auto outcome, transact(txn));
+      if (is_txn_refused(outcome) && count > 1) {
+        count /= 2;
+        continue;
+      }
+      TRY_ASSIGN(const auto seen, named(outcome));
+      for (std::size_t at = 0; at < count; ++at) {
+        times.push_back(idle_time_of(seen.ranges.at(2 * at), seen.ranges.at(2 * at + 1),
+                                     link_.calls.wall_time()));
+      }
     }
     return times;
   }
@@ -253,8 +282,13 @@ class EtcdAdmin final : public ExternalAdmin {
   }
 
   // If the outcome is unknown, this pauses and succeeds, unless that happens too often in a row.
-  AdminResult<void> write(const EtcdTxn& txn, int& failures) {
+  // If the transaction is refused, this halves the number of `records` for the next one.
+  AdminResult<void> write(const EtcdTxn& txn, int& failures, std::int64_t& records) {
     TRY_ASSIGN(const auto outcome, transact(txn));
+    if (is_txn_refused(outcome) && records > 1) {
+      records /= 2;
+      return {};
+    }
     failures = outcome ? 0 : failures + 1;
     if (outcome) {
       return {};
@@ -300,7 +334,7 @@ class EtcdAdmin final : public ExternalAdmin {
     for (const EtcdKeyValue& record : records) {
       const auto durable = parse_durable(record.value);
       if (durable && durable->promised.epoch < epoch.value) {
-        const bool expires = is_idle(*durable);
+        const bool expires = may_expire(*durable);
         txn.compares.push_back({.key = record.key, .revision = record.mod_revision});
         txn.puts.push_back({.key = record.key,
                             .value = durable_text(in_epoch(*durable, epoch)),

@@ -341,8 +341,10 @@ void EtcdRequests::on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls:
     const WorkPtr& work = works[at];
     if (done) {
       finish(work, work->acceptor.on_beaten(outcome->revision, outcome->ranges[at]));
-    } else if (trouble.kind == EtcdKind::unknown && !calls_.is_past(work->until)) {
-      advance(work, work->acceptor.on_unknown());  // each by itself
+    } else if ((trouble.kind == EtcdKind::unknown || trouble.kind == EtcdKind::refused) &&
+               !calls_.is_past(work->until)) {
+      // Each renewal is sent by itself, which also fits into a lower --max-txn-ops.
+      advance(work, work->acceptor.on_unknown());
     } else {
       fail(work, trouble);
     }

@@ -20,7 +20,10 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
     case EtcdTrouble::Kind::full:
       return "out of space (" + reason + "); compact and defragment etcd, then disarm its alarm";
     case EtcdTrouble::Kind::refused:
-      return "rejected the request (" + reason + "); etcd 3.4 or later is required";
+      return "rejected the request (" + reason + "); " +
+             (reason.contains("too many operations")
+                  ? "start etcd with --max-txn-ops 128, which is its default"
+                  : "etcd 3.4 or later is required");
     case EtcdTrouble::Kind::no_lease:
       return "did not complete the request in time (" + reason + "); try again";
     case EtcdTrouble::Kind::went_back:

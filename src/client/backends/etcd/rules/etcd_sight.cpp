@@ -260,6 +260,8 @@ std::optional<std::chrono::milliseconds> latest_sign_of(const EtcdOutcome& outco
   return latest_sign(shown(seen), origins, seen.granted);
 }
 
-bool is_idle(const Durable& durable) { return is_disposable(durable.value); }
+bool may_expire(const Durable& durable) {
+  return is_disposable(durable.value) && !durable.value->last_run;
+}
 
 }  // namespace dexlock

@@ -135,7 +135,8 @@ struct EtcdBeat {
 // that is not known of each.
 [[nodiscard]] std::optional<std::chrono::milliseconds> latest_sign_of(const EtcdOutcome& outcome);
 
-// Nothing is lost with the record but where its tokens go on.
-[[nodiscard]] bool is_idle(const Durable& durable);
+// Returns true if etcd may remove the record by itself. A record with the outcome of a run stays
+// until prune removes it, because monitors rely on that outcome.
+[[nodiscard]] bool may_expire(const Durable& durable);
 
 }  // namespace dexlock

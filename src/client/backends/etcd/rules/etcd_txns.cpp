@@ -51,9 +51,10 @@ class RecordWriting {
 
   EtcdWriting made() && {
     compare();
-    writing_.txn.puts.push_back({.key = place_.keys.record(),
-                                 .value = durable_text(write_.next),
-                                 .term = is_idle(write_.next) ? EtcdTerm::idle : EtcdTerm::never});
+    writing_.txn.puts.push_back(
+        {.key = place_.keys.record(),
+         .value = durable_text(write_.next),
+         .term = may_expire(write_.next) ? EtcdTerm::idle : EtcdTerm::never});
     keep_mark();
     grant();
     end_beats();

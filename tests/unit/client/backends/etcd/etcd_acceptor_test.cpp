@@ -332,6 +332,9 @@ TEST_F(EtcdAcceptorTest, LetsOnlyARecordThatNobodyNeedsEndByItself) {
   record = kFree;
   record.last = Departed{.token = {4}, .client = {"c"}, .how = EndKind::expired, .who = "me"};
   EXPECT_TRUE(kept(record)) << "somebody may still have to fence it";
+  record = kFree;
+  record.last_run = LastJob{.token = 4};
+  EXPECT_TRUE(kept(record)) << "a monitor may still ask for the outcome";
 }
 
 TEST_F(EtcdAcceptorTest, GrantsNothingWhereTheRecordOfAHeldLockWasRemoved) {
