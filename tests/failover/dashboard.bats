@@ -89,6 +89,18 @@ change() {
   [ "$(get /api/status.json | json 'd["history"]')" = '[]' ]
 }
 
+@test "no page has the value of a lock" {
+  dex-lock run import -- dex-lock value import --set private-4711
+  get-lock --owner me import 600
+  dashboard
+  eventually shows import
+  for path in / '/?q=import' /metrics /api/status.json; do
+    get "$path" >page
+    grep -q import page
+    not grep private-4711 page
+  done
+}
+
 @test "status.json says what the commands say" {
   package web
   supervise a web

@@ -70,6 +70,10 @@ bool DashboardWatch::wait() {
 void DashboardWatch::look_once() {
   auto look = std::make_shared<DashboardLook>();
   static_cast<SiteReading&>(*look) = *read_site(*inspector_, {.tests_servers = true});
+  // Users who cannot read the store can open the dashboard, so no page may have a lock's value.
+  for (LockStatus& lock : look->locks.locks) {
+    lock.value.reset();
+  }
   read_histories(*look);
   if (over_) {
     return;
