@@ -279,6 +279,9 @@ class MemberChange final : public Reconfiguration {
                options_.from_minority ? Result<Group>(next)
                                       : change_successor(runtime_, *before_, next, rule_for(next)));
     const bool is_ours = same_change(decided, next);
+    if (cancels_only_ && decided.members != group_.members) {
+      return abandon_and_restart(decided, std::nullopt);
+    }
     const auto started = runtime_.steady_now();
     auto report = complete_change(decided, is_ours);
     if (!report && is_overtaken(decided)) {
@@ -426,19 +429,20 @@ class MemberChange final : public Reconfiguration {
     return done.has_value();
   }
 
-  // An earlier change was decided and cannot finish. The group first moves to that change's epoch
-  // with the members it has, which rules the change out. Then this change is planned again.
+  // An earlier change was decided, and is unwanted or has failed with `why`. The group first moves
+  // to that change's epoch with the members it has, which rules the change out. Then this change is
+  // planned again.
   // See protocol/paxos/abandonment.hpp.
-  Result<Reconfigured> abandon_and_restart(const Group& decided, const Error& why) {
-    if (decided.members == group_.members || addresses_.empty()) {
-      return std::unexpected(cannot_complete(why));
+  Result<Reconfigured> abandon_and_restart(const Group& decided, const std::optional<Error>& why) {
+    if (why && (decided.members == group_.members || addresses_.empty())) {
+      return std::unexpected(cannot_complete(*why));
     }
     const auto replacement = change_successor(
         runtime_, *before_, replacement_for(decided, group_, addresses_), replace_successor);
     const auto done =
         replacement ? complete_change(*replacement, true) : std::unexpected(replacement.error());
     if (!done) {
-      return std::unexpected(cannot_complete(why));
+      return std::unexpected(cannot_complete(why.value_or(done.error())));
     }
     if (!same_change(done->group, *replacement) && !was_announced(done->group)) {
       return std::unexpected(changed_meanwhile());
@@ -546,9 +550,24 @@ class MemberChange final : public Reconfiguration {
     if (!present.note.empty()) {
       plan_.notes.push_back(std::move(present.note));
     }
-    TRY(survey_locks(servers, left, group_, target_, options_, plan_));
-    if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
-        pending && pending->members != wanted().members) {
+    return survey_with_earlier_change(present, left);
+  }
+
+  // An earlier change can still resume, so it needs a new epoch even if the members are right.
+  Result<void> survey_with_earlier_change(PresentGroup& present,
+                                          const std::vector<std::size_t>& voters) {
+    const auto pending = pending_successor(*present.servers);
+    const bool is_unchanged = !plan_.changes;
+    plan_.changes = plan_.changes || pending;
+    TRY(survey_locks(*present.servers, voters, group_, target_, options_, plan_));
+    if (pending && is_unchanged) {
+      announced_ = pending;
+      cancels_only_ = pending->members != group_.members && !addresses_.empty();
+      plan_.notes.push_back(fmt::format(
+          "an earlier reconfigure did not finish moving the locks to {}; {}",
+          fmt::join(pending->addresses, " "),
+          cancels_only_ ? "that move will be canceled" : "that change will be completed"));
+    } else if (pending && pending->members != wanted().members) {
       announced_ = pending;
       plan_.pause *= 2;
       plan_.notes.push_back(fmt::format(
@@ -758,6 +777,7 @@ class MemberChange final : public Reconfiguration {
   std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
   std::vector<std::string> survivors_;            // of its members, by their addresses
   std::optional<Group> announced_;                // The plan mentions this earlier change.
+  bool cancels_only_ = false;  // The members are right, but that change would replace them.
   std::string jump_obstacle_;
   ReconfigurationPlan plan_;
   SteadyTime planned_at_;

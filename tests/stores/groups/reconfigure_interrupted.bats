@@ -82,6 +82,23 @@ killed_while_copying() {
   [ "$(get-lock --owner me --print-token job 600)" = 1 ]
 }
 
+@test "the old list cancels a change that has not sealed any server" {
+  paused_before_sealing
+  listed new a b c
+  run -0 operator dex-lock reconfigure --dry-run
+  [[ $output == *"that move will be canceled"* ]]
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"did not finish moving the locks to"*"done: epoch 2"* ]]
+  touch slow{a,b,c}.sock.resume
+  kill -CONT "${PID[paused]}"
+  [ "$(status_of paused)" != 0 ]
+  for name in d e f; do lost "$name"; done
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"nothing to do"* ]]
+  run -1 operator get-lock --owner other job 600
+  [ "$(get-lock --owner me --print-token job 600)" = 1 ]
+}
+
 @test "a decided change is abandoned after one old member was sealed and the new servers were wiped" {
   paused_before_sealing
   touch slowa.sock.resume
