@@ -69,19 +69,21 @@ teardown() {
   [ "$output" = ran ]
 }
 
-@test "--quiet reports a deadlock, a moved lock and an outage, and fails even with -E 0" {
+@test "a deadlock, a moved lock and an outage are reported and fail, even with --quiet or -E 0" {
   run -124 dex-lock run job -- dex-lock run --quiet -E 0 job -- true
   [[ $output == *deadlock* ]]
+  run -124 dex-lock run job -- dex-lock run -E 0 job -- true
   mkdir elsewhere
   echo "dir:$PLACE/new-store" >elsewhere/lock_servers
   dex-lock migrate job --to elsewhere
   run -125 dex-lock run --quiet --try -E 0 job -- true
   [[ $output == *moved* ]]
+  run -125 dex-lock run --try -E 0 job -- true
   kill "${PID[a]}" "${PID[b]}"
   status_of a && status_of b
   run -124 dex-lock run --quiet --try -E 0 other -- true
   [[ $output == *"lock servers"* ]]
   run -124 dex-lock run --quiet --wait 0.5 -E 0 other -- true
   [[ $output == *"lock servers"* ]]
-  run -0 dex-lock run --try -E 0 other -- false
+  run -124 dex-lock run --try -E 0 other -- true
 }

@@ -61,7 +61,7 @@ int run_status_of(const RunOptions& options, const Error& error) {
       return options.not_acquired;
     case Errc::no_quorum:
     case Errc::lease_lost:
-      return options.quiet ? static_cast<int>(ExitStatus::not_acquired) : options.not_acquired;
+      return static_cast<int>(ExitStatus::not_acquired);
     default:
       return static_cast<int>(ExitStatus::failed);
   }
@@ -71,7 +71,7 @@ int run_status_of(const RunOptions& options, const Error& error) {
 int report_refusal(const RunOptions& options, const Acquired& acquired,
                    const ScheduledStart& start) {
   const Error& error = acquired.lease.error();
-  if (acquired.is_deadlock && options.quiet) {
+  if (acquired.is_deadlock) {
     complain(error.text);
     return static_cast<int>(ExitStatus::not_acquired);
   }

@@ -186,7 +186,9 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
     return static_cast<int>(ExitStatus::usage);
   }
   options.lease.reservation_key = reservation_key_in(app.get_option("--as"));
-  options.lease.strict_busy = options.quiet;
+  // Both options hide a busy lock, so a lock that no wait can get must not count as busy.
+  options.lease.strict_busy =
+      options.quiet || options.not_acquired != static_cast<int>(ExitStatus::not_acquired);
   options.signals_command_alone = arguments.signals_to == "command";
   options.lease.command = options.command.front();
   options.lease.fences = !options.hooks.fence_previous.empty();
