@@ -42,7 +42,7 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::not_held, "get-lock", "the lock was not acquired, or it was lost"},
     ExitStatusText{ExitStatus::not_held, "release-lock",
                    "the lock servers did not confirm the release"},
-    ExitStatusText{ExitStatus::not_held, "init-lock, status, list, history",
+    ExitStatusText{ExitStatus::not_held, "init-lock, status, list, show, history",
                    "too few lock servers are reachable"},
     ExitStatusText{ExitStatus::not_held, "remaining", "too little time is left"},
     ExitStatusText{ExitStatus::not_held,
@@ -61,7 +61,8 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::not_held, "health",
                    "the lock server is unhealthy or does not respond"},
     ExitStatusText{ExitStatus::not_held, "check",
-                   "with --warnings: a run was missed or takes too long, or a lock server is down"},
+                   "with --all or --warnings: a run was missed or takes too long, a lock server is "
+                   "down or cannot write, or a failover package is down"},
     ExitStatusText{ExitStatus::overdue, "check", "the job is overdue, or has never succeeded"},
     ExitStatusText{ExitStatus::unknown, "check",
                    "the state of the job is unknown, because of an outage or any other error"},

@@ -133,16 +133,34 @@ last_success() {
   dex-lock history backup | grep -E '^ +2 .* expired, taken over .* crashed'
 }
 
-@test "a server that is down or hangs is a warning only with --warnings" {
+@test "a site without jobs gets the verdict of its servers, and only a store without locks is unknown" {
+  three_sockets
+  run -3 dex-lock check --all
+  [[ $output == 'UNKNOWN - these lock servers have no locks'* ]]
+  dex-lock run job -- true
+  eventually dex-lock check --all
+  [ "$(dex-lock check --all --patience "$PATIENCE")" = 'OK - no lock has a schedule' ]
+  kill "${PID[c]}"
+  status_of c
+  run -1 dex-lock check --all
+  [[ $output == 'WARNING - no lock has a schedule; lock server '*'c.sock is unavailable'* ]]
+  mkdir new
+  echo "dir:$PLACE/new-store" >new/lock_servers
+  dex-lock migrate --to new job
+  run -3 dex-lock check --all
+}
+
+@test "a server that is down or hangs is a warning with --all or --warnings" {
   three_sockets
   dex-lock run --schedule @yearly backup -- true
-  dex-lock check --all --warnings
+  dex-lock check --all
   kill -STOP "${PID[b]}"
   eventually is_stopped "${PID[b]}"
   run -1 dex-lock check backup --warnings --patience 5
   [[ $output == 'WARNING - backup: '*'lock server '*'b.sock is unavailable'* ]]
   kill -KILL "${PID[b]}"
-  dex-lock check --all
+  dex-lock check backup
+  run -1 dex-lock check --all
   run -1 dex-lock check --all --warnings --json
   [ "$(json 'd["state"], d["jobs"][0]["state"]' <<<"$output")" = "('warning', 'ok')" ]
   reports 1 backup 26h --warnings

@@ -75,7 +75,8 @@ install_backup() {
   [ "$(wc -l <attempts)" -eq 1 ]
 
   sh -ec "$(sed -n '/^### Retire a job/,/^##/ s/^\$ //p' "$JOBS_PAGE")"
-  run -3 dex-lock check --all
+  run -0 dex-lock check --all
+  [ "$output" = 'OK - no lock has a schedule' ]
 }
 
 @test "the other cron lines of the page run, each under its own schedule" {

@@ -54,7 +54,11 @@ has_waiter() {
   status_of a
   status_of b
   run -0 screen job
-  [[ $output == *'job: unknown'*'a.sock: cannot be reached'*'status 0,'* ]]
+  [[ $output == *'job: unknown'*'a.sock: cannot be reached'*'status 1,'* ]]
+  run -1 dex-lock show job
+  [[ $output == *'the state of job is unknown'*'c.sock: free'* ]]
+  run -1 dex-lock show --json job
+  show-lock job
   [ "$(dex-lock show --json job | json 'd["lock"]["held"]')" = null ]
   [ "$(dex-lock list --json | json 'd["locks"][0]["held"]')" = null ]
 }

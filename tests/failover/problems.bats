@@ -47,22 +47,20 @@ END
   [ "$output" = 'OK - failover/web: running on a' ]
   fires
   dex-lock once healthy --reset
-  run -0 dex-lock check --all --warnings --patience 60
+  run -0 dex-lock check --all --patience 60
   [ "$output" = 'OK - no lock has a schedule; failover/web: running on a' ]
   dex-lock once healthy --schedule @yearly
   echo 'exit 9' >start-of-web-on-a
   kill "$(cat up-web-a)"
   eventually all_report web:down
   run -2 dex-lock check failover/web
-  run -1 dex-lock check --all --warnings
+  run -1 dex-lock check --all
   [[ $output == *'failover/web: no host runs this package'* ]]
-  dex-lock check --all
   fires DexLockPackageDown
   shows 'class="bad">down<'
   script -qec 'dex-lock show failover/web' /dev/null | grep 'Problem: no host runs this package'
   dex-lock once healthy --reset
-  run -3 dex-lock check --all
-  run -1 dex-lock check --all --warnings
+  run -1 dex-lock check --all
   [[ $output == *'no lock has a schedule'*'failover/web: no host runs this package'* ]]
   dex-lock once healthy --schedule @yearly
   dex-lock failover stop web

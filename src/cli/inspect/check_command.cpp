@@ -8,6 +8,7 @@
 #include <future>
 #include <utility>
 
+#include "base/server_message.hpp"
 #include "base/try.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/inspect/job_check.hpp"
@@ -44,14 +45,13 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
       "any host, prints one line, and exits like a monitoring plugin: with 0 if the job is OK, 2 "
       "if it is late, and 3 if its state is unknown. The line also says if the job is still "
       "running, has crashed or failed, or if its lock is frozen or reserved. For the name "
-      "failover/PACKAGE, it exits with 2 if that package should run but is down on every host.",
+      "failover/PACKAGE, it exits with 2 if that package should run but is down on every host. "
+      "With --all or --warnings, a warning gives status 1.",
       "dex-lock check");
   app.group("Inspect locks");
   app.footer(R"(examples:
-  # check that no scheduled job is late
+  # check the scheduled jobs, the failover packages and the lock servers
   dex-lock check --all
-  # also warn of a missed or overlong run, or a server or package that is down
-  dex-lock check --all --warnings
   # check one scheduled job, which may start up to three hours late
   dex-lock check backup --grace 3h
   # check that a host runs the failover package web
@@ -62,9 +62,10 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   dex-lock once backup --snooze 2h
 )");
   auto* name_option = app.add_option("NAME", out.name, "name of the lock");
-  auto* all_flag =
-      app.add_flag("--all", out.all, "check every scheduled job, and name the late ones")
-          ->excludes(name_option);
+  auto* all_flag = app.add_flag("--all", out.all,
+                                "check every scheduled job, every failover package and the lock "
+                                "servers; implies --warnings")
+                       ->excludes(name_option);
   auto* grace_option =
       app.add_option("--grace", out.grace,
                      "time after which a due run counts as late, instead of the job's own grace "
@@ -74,9 +75,9 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   app.add_flag(
       "--warnings", out.warnings,
       "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
-      "if a run has lasted for over a day, or if a lock server is down, blocks all locks or has "
-      "used half of its room for lock names; with --all, a failover package that is down counts "
-      "too");
+      "if a run has lasted for over a day, or if a lock server is down, cannot write, blocks all "
+      "locks or has "
+      "used half of its room for lock names");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -96,6 +97,7 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   if (name_option->count() == 0 && !out.all) {
     return usage_error("check: NAME is required, unless you pass --all; see dex-lock check --help");
   }
+  out.warnings = out.warnings || out.all;
   return std::nullopt;
 }
 
@@ -141,7 +143,7 @@ JobCheck check_age(const SiteReading& site, const LockStatus& lock,
 JobCheck check_site(const SiteReading& site, const CheckArguments& given,
                     const CheckLimits& limits) {
   return limits.within ? check_age(site, site.lock(given.name), *limits.within)
-         : given.all   ? check_scheduled_jobs(site, given.warnings)
+         : given.all   ? check_scheduled_jobs(site)
                        : check_scheduled_job(site, given.name);
 }
 
@@ -152,9 +154,19 @@ bool is_check_open(const JobCheck& check, const SiteReading& site, const CheckAr
       return false;
     }
     return given.within ? check.status == ExitStatus::overdue
-                        : depends_on_holder(site, lock) ||
-                              (package_of_lock(lock.name) && (given.warnings || !given.all));
+                        : depends_on_holder(site, lock) || package_of_lock(lock.name);
   });
+}
+
+std::string server_warning_text(const SiteProblem& problem) {
+  if (problem.name.empty()) {
+    return problem.text;
+  }
+  const std::string cause = without_server_name(problem.text, problem.name);
+  const bool has_cause = problem.kind != "unavailable" && !cause.empty();
+  return "lock server " + problem.name + " is " + problem.kind +
+         (has_cause ? " (" + cause.substr(0, cause.find(" | ")) + ')' : "") +
+         ", so run dex-lock status";
 }
 
 void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector& inspector) {
@@ -164,13 +176,12 @@ void add_server_warnings(JobCheck& check, const SiteReading& site, JobInspector&
   }
   for (SiteProblem& problem : problems_of_servers(site)) {
     if (problem.is_alert()) {
-      check.warnings.push_back(problem.name.empty()
-                                   ? problem.text
-                                   : "lock server " + problem.name + " is " + problem.kind +
-                                         ", so run dex-lock status");
+      check.warnings.push_back(server_warning_text(problem));
     }
     check.problems.push_back(std::move(problem));
   }
+  check.message +=
+      site.is_read_only ? "; writes were not tested, because this user may only read" : "";
 }
 
 // An alert that a majority has confirmed is printed even if the servers fail or hang afterward.
@@ -198,6 +209,7 @@ Result<JobCheck> read_and_check(const CheckArguments& given, const CheckLimits& 
   SiteQuery query{
       .pattern = is_name ? given.name : given.name + '*',
       .is_name = is_name,
+      .tests_writing = given.warnings,
       .verdicts = limits.verdicts,
       .awaits_heartbeat =
           [&](const SiteReading& site) { return is_check_open(judge(site), site, given); },
@@ -230,9 +242,9 @@ JobCheck run_check(const CheckArguments& given) {
     return JobCheck{.name = given.name, .message = why, .within = limits->within};
   };
   // Reading very many locks takes longer than any single reply. With --warnings, a server can use
-  // up the time once to connect, and once more to answer.
+  // up the time once to connect, once to answer, and once for the test write.
   const auto limit = (limits->patience + kHungReadGrace) * (given.all ? kRepliesPerScan : 1) +
-                     (given.warnings ? 2 : 0) * limits->patience;
+                     (given.warnings ? 3 : 0) * limits->patience;
   KnownAlert alert;
   const auto or_alert = [&](const JobCheck& check) {
     const MutexLock lock(alert.mutex);

@@ -59,9 +59,11 @@ std::string unconfirmed_reading_text(const std::string& name) {
 
 SiteReading read_lock_quickly(const std::string& name) {
   const auto inspector = JobInspector::open({.majority_is_enough = true}, std::nullopt, true);
-  return inspector
-             ? read_site(**inspector, {.pattern = name, .is_name = true}).value_or(SiteReading())
-             : SiteReading();
+  if (!inspector) {
+    return {};
+  }
+  auto site = read_site(**inspector, {.pattern = name, .is_name = true});
+  return site && site->doubt.empty() ? std::move(*site) : SiteReading();
 }
 
 void report_schedule(const SiteReading& site, const LockStatus& lock) {

@@ -32,7 +32,8 @@ struct LookOptions {
 // Says that a reading of the lock `name` has no majority.
 [[nodiscard]] std::string unconfirmed_reading_text(const std::string& name);
 
-// Reads one lock for a remark on another command's result. After an error, the reading is empty.
+// Reads one lock for a remark on another command's result. The reading is empty unless a majority
+// has confirmed it.
 [[nodiscard]] SiteReading read_lock_quickly(const std::string& name);
 
 // Prints on stderr whether the job is late or snoozed, if the lock has a schedule.

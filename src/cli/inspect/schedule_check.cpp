@@ -101,10 +101,7 @@ std::vector<std::string> warnings_of_jobs(const std::vector<JobCheck>& jobs) {
 
 JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   if (jobs.empty()) {
-    return {
-        .message =
-            "no lock has a schedule; store one with dex-lock once NAME --schedule, and check that "
-            "this host uses their lock servers"};
+    return {.status = ExitStatus::ok, .message = "no lock has a schedule"};
   }
   const auto count = [&](std::string_view standing) {
     return std::ranges::count(jobs, standing, standing_of_job);
@@ -184,23 +181,27 @@ JobCheck check_scheduled_job(const SiteReading& site, const std::string& name) {
           .last_run = lock.last_run};
 }
 
-JobCheck check_scheduled_jobs(const SiteReading& site, bool warns) {
+JobCheck check_scheduled_jobs(const SiteReading& site) {
+  // A monitor with a wrong address sees such a store, and so does one that has missed a migration.
+  if (std::ranges::all_of(site.locks.locks, [&](const LockStatus& lock) {
+        return migration_stage(lock.closed) == MigrationStage::moved &&
+               !site.jobs.of(lock).is_scheduled;
+      })) {
+    return {.message =
+                "these lock servers have no locks, so no lock has a schedule; check with dex-lock "
+                "status that this host uses the same servers as your jobs, or store a schedule "
+                "with dex-lock once NAME --schedule"};
+  }
   std::vector<JobCheck> jobs;
   for (const LockStatus& lock : site.locks.locks) {
     if (site.jobs.of(lock).is_scheduled) {
       jobs.push_back(check_schedule(site, lock));
     }
   }
-  const bool has_only_packages = jobs.empty() && !site.packages.empty();
   JobCheck sum = sum_of_checks(std::move(jobs));
-  if (has_only_packages) {
-    sum.status = warns ? ExitStatus::ok : ExitStatus::unknown;
-    sum.message = warns ? "no lock has a schedule"
-                        : "no lock has a schedule; pass --warnings to check the failover packages";
-  }
   for (const auto& [name, package] : site.packages) {
     const JobCheck check = check_failover_package(site, package);
-    if (has_only_packages && check.status == ExitStatus::ok) {
+    if (sum.jobs.empty() && check.status == ExitStatus::ok) {
       sum.message += "; " + check.name + ": " + check.message;
     }
     for (const SiteProblem& problem : check.problems) {

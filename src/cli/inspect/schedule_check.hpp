@@ -10,8 +10,8 @@
 namespace dexlock {
 
 [[nodiscard]] JobCheck check_scheduled_job(const SiteReading& site, const std::string& name);
-// A package that is down is only a warning, so a site without jobs is unknown without `warns`.
-[[nodiscard]] JobCheck check_scheduled_jobs(const SiteReading& site, bool warns);
+// A package that is down is only a warning. A store without any lock is unknown.
+[[nodiscard]] JobCheck check_scheduled_jobs(const SiteReading& site);
 
 // Returns true if the job would be late without its holder.
 [[nodiscard]] bool depends_on_holder(const SiteReading& site, const LockStatus& lock);

@@ -13,6 +13,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/show_lock.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
 
@@ -61,6 +62,12 @@ void add_screen_details(JobInspector& inspector, LockReport& report) {
   }
 }
 
+// An unconfirmed reading is printed too, because the servers' copies help to explain an outage.
+int print_reading(const std::string& text, bool is_confirmed) {
+  const int printed = print(text);
+  return printed != 0 || is_confirmed ? printed : static_cast<int>(ExitStatus::not_held);
+}
+
 int show_report(const OneShotOptions& options, const InspectorOptions& inspecting, bool as_json) {
   const auto own = own_hold(options.name, options.owner);
   if (!own && as_json) {
@@ -84,7 +91,7 @@ int show_report(const OneShotOptions& options, const InspectorOptions& inspectin
   } else if (!as_json) {
     add_screen_details(**inspector, report);
   }
-  return print(as_json ? json_text(report) : show_screen(report));
+  return print_reading(as_json ? json_text(report) : show_screen(report), report.doubt.empty());
 }
 
 }  // namespace
@@ -92,7 +99,8 @@ int show_report(const OneShotOptions& options, const InspectorOptions& inspectin
 int show_command(std::span<const std::string> words) {
   CLI::App app(
       "Shows the holder of a lock, its waiters, its last run and its next run. If stdout is not a "
-      "terminal, it prints each lock server's copy of the lock, like show-lock.",
+      "terminal, it prints each lock server's copy of the lock, like show-lock. It exits with 1 if "
+      "it cannot read the lock from a majority of the servers.",
       "dex-lock show");
   app.group("Inspect locks");
   app.footer(R"(examples:
@@ -122,8 +130,14 @@ int show_command(std::span<const std::string> words) {
     }
     return show_report(options, inspecting, look.json);
   }
-  const auto text = show_lock(options, inspecting);
-  return text ? print(shown_lines(*text)) : failed_by(text.error());
+  const auto shown = describe_lock(options, inspecting);
+  if (!shown) {
+    return failed_by(shown.error());
+  }
+  if (!shown->is_confirmed) {
+    complain(unconfirmed_reading_text(options.name));
+  }
+  return print_reading(shown_lines(shown->text), shown->is_confirmed);
 }
 
 }  // namespace dexlock

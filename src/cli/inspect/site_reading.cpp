@@ -112,6 +112,8 @@ Result<SiteReading> read_site(JobInspector& inspector, const SiteQuery& query) {
   const auto tested = query.tests_servers ? std::optional(inspector.servers()) : std::nullopt;
   TRY_ASSIGN(SiteReading site, read_site_once(inspector, query));
   site.servers = tested.value_or(site.locks.servers);
+  site.is_read_only =
+      query.tests_writing && site.doubt.empty() && !inspector.test_writing(site.servers);
   const auto start = steady_clock::now();
   const auto deadline = std::min(start + query.watch_time, query.watch_until);
   steady_clock::duration took{};
@@ -130,6 +132,7 @@ Result<SiteReading> read_site(JobInspector& inspector, const SiteQuery& query) {
     std::erase_if(later.undecided,
                   [&](const auto& name) { return !site.undecided.contains(name); });
     later.servers = later.doubt.empty() ? site.servers : later.locks.servers;
+    later.is_read_only = site.is_read_only;
     site = std::move(later);
   }
   return site;

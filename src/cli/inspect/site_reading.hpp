@@ -18,7 +18,8 @@ namespace dexlock {
 struct SiteReading {
   WallTime at{};
   LocksStatus locks{};
-  ServersStatus servers{};  // Unlike those in `locks`, these may have passed a write test.
+  ServersStatus servers{};    // Unlike those in `locks`, these may have passed a write test.
+  bool is_read_only = false;  // `tests_writing` has found that this client may not write.
   StoreFacts store{};
   std::vector<LockOnServer> copies{};  // A reading of one lock has each server's copy.
   std::string doubt{};  // This says why the locks may be outdated, if no majority returned them.
@@ -40,6 +41,7 @@ struct SiteQuery {
   std::string pattern = "*";
   bool is_name = false;        // The pattern is the name of one lock, which is read directly.
   bool tests_servers = false;  // This adds the ping and the write test of `dex-lock status`.
+  bool tests_writing = false;  // This adds a write test that accepts a client that may only read.
   bool is_report = true;       // Other callers act on the reading, so it ignores wall clocks.
   VerdictOptions verdicts{};
   // The reading is repeated while this returns true, for `watch_time` but not beyond `watch_until`.

@@ -240,7 +240,7 @@ class ServersExamination {
 
   static Diagnosis judged_commit(const WriteResult& took) {
     if (!took) {
-      return {.grade = Grade::fail, .check = "sync", .text = took.error()};
+      return {.grade = Grade::fail, .check = "sync", .text = took.error().text};
     }
     const bool slow = *took > kSlowCommit;
     return {.grade = slow ? Grade::warn : Grade::ok,

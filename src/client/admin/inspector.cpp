@@ -47,6 +47,21 @@ void count_listing_votes(ServersStatus& status, const std::vector<ServerScan>& s
   }
 }
 
+// A server that was not asked for a lock counts as having no record only if it has never been used.
+LockOnServer copy_on_unasked_server(const ServersStatus& servers, const ServerStatus& server,
+                                    const std::string& name) {
+  if (!server.trouble.empty()) {
+    return {.trouble = server.trouble, .lock = {}};
+  }
+  if (server.reachable && servers.usable && servers.group.empty() &&
+      (server.group.empty() || servers.has_majority())) {
+    return {.trouble = {}, .lock = LockStatus{.name = name}};
+  }
+  const char* why =
+      servers.has_majority() ? ": no answer" : ": not read, because there is no usable group";
+  return {.trouble = server.name + why, .lock = {}};
+}
+
 class ClusterInspector final : public JobInspector {
  public:
   ClusterInspector(Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
@@ -78,6 +93,18 @@ class ClusterInspector final : public JobInspector {
       status.problems.push_back(std::move(own));
     }
     return std::move(status);
+  }
+
+  bool test_writing(ServersStatus& servers) override {
+    const ServerChecks checks = check_servers(queries_, write_probe_, WriteDenial::is_allowed);
+    for (std::size_t server = 0; server < servers.servers.size(); ++server) {
+      if (servers.servers[server].votes && !checks.status.servers[server].votes) {
+        servers.servers[server] = checks.status.servers[server];
+      }
+    }
+    return std::ranges::none_of(checks.writes, [](const auto& write) {
+      return !write.second && write.second.error().is_denied;
+    });
   }
 
   Result<LocksStatus> locks(const std::string& pattern) override {
@@ -280,12 +307,7 @@ class ClusterInspector final : public JobInspector {
       } else if (troubles.contains(server)) {
         on_server.trouble = troubles[server];
       } else {
-        const ServerStatus& seen = sight.servers.servers[server];
-        if (seen.reachable && seen.trouble.empty() && sight.servers.group.empty()) {
-          on_server.lock = LockStatus{.name = name};  // no lock was ever used there
-        } else {
-          on_server.trouble = seen.trouble.empty() ? seen.name + ": no answer" : seen.trouble;
-        }
+        on_server = copy_on_unasked_server(sight.servers, sight.servers.servers[server], name);
       }
       sight.on_server.push_back(std::move(on_server));
     }

@@ -34,6 +34,10 @@ class JobInspector : public Inspector {
   // Returns what the connections and the latest call of locks() show about the servers.
   [[nodiscard]] virtual StoreFacts store_facts() const = 0;
 
+  // Takes the vote from each of `servers` that cannot write. Returns false if this client may only
+  // read, which is no fault of a server. Call it after the reading that has returned `servers`.
+  [[nodiscard]] virtual bool test_writing(ServersStatus& servers) = 0;
+
   // Returns a line for each server that has returned after a recovery, and retires those in this
   // host's own list. Call it after a reading, which finds the group.
   [[nodiscard]] virtual std::vector<std::string> check_lost_servers() = 0;

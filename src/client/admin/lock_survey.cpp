@@ -275,7 +275,8 @@ Result<void> check_capacity(BlockingQueries& target, const KnownLocks& locks) {
       }
     });
     target.ask(index, TryCommit{}, [&problems](const Told& reply) {
-      if (const auto* fault = std::get_if<Fault>(&reply); fault && fault->kind == FaultKind::full) {
+      if (const auto* fault = std::get_if<Fault>(&reply);
+          fault && (fault->kind == FaultKind::full || fault->kind == FaultKind::denied)) {
         problems.push_back(fault->text);
       }
     });

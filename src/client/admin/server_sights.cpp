@@ -87,7 +87,7 @@ void request_facts(BlockingQueries& queries, std::size_t index, ServerProbe& pro
 }
 
 // A server that already has a problem is not tested.
-void check_writing(BlockingQueries& queries, WriteProbe& write_probe,
+void check_writing(BlockingQueries& queries, WriteProbe& write_probe, WriteDenial denial,
                    std::vector<ServerProbe>& probes, ServerChecks& checks) {
   std::vector<std::size_t> candidates;
   for (std::size_t index = 0; index < queries.size(); ++index) {
@@ -105,11 +105,12 @@ void check_writing(BlockingQueries& queries, WriteProbe& write_probe,
       status.reachable = false;
       status.votes = false;
       status.trouble = down ? down->text : status.name + ": no answer yet";
-    } else if (!write->second) {
-      probe.report.problem = write->second.error();
-    } else if (status.incarnation.empty() &&
+    } else if (!write->second &&
+               (denial == WriteDenial::is_problem || !write->second.error().is_denied)) {
+      probe.report.problem = write->second.error().text;
+    } else if ((!write->second || status.incarnation.empty()) &&
                (probe.facts.free_bytes == 0U || probe.facts.free_inodes == 0U)) {
-      // The test creates no store, so it has only checked the permission to create one.
+      // Without a store, or without the permission to write, the test has written nothing.
       probe.report.problem = "its disk is full; free up some space";
     }
   }
@@ -177,7 +178,7 @@ ServersStatus servers_sight(const BlockingQueries& queries) {
   return sight;
 }
 
-ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe) {
+ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe, WriteDenial denial) {
   std::vector<ServerProbe> probes(queries.size());
   for (const auto step : {ping_server, request_facts}) {
     for (std::size_t index = 0; index < queries.size(); ++index) {
@@ -191,7 +192,7 @@ ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe) {
   ServerChecks checks{.status = servers_sight(queries)};
   // The test can leave an object behind, so it spares servers that are not the named group's.
   if (checks.status.usable || !queries.config().group) {
-    check_writing(queries, write_probe, probes, checks);
+    check_writing(queries, write_probe, denial, probes, checks);
   }
   for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];

@@ -23,8 +23,13 @@ struct ServerChecks {
   std::vector<SelfReport> reports;  // by server
   std::map<std::size_t, WriteResult> writes = {};
 };
+
+// A monitor may lack the permission to write, without anything being wrong.
+enum class WriteDenial { is_problem, is_allowed };
+
 // Measures each connected server, and checks that this client can write a new lock to it.
-[[nodiscard]] ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe);
+[[nodiscard]] ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe,
+                                         WriteDenial denial = WriteDenial::is_problem);
 
 // Checks the dates of this client's TLS files, if it is connected with them.
 [[nodiscard]] CertificateFinding check_own_certificate(const BlockingQueries& queries);

@@ -16,10 +16,12 @@ WriteResult write_result_of(const Told& told, const std::string& server) {
   }
   const auto* fault = std::get_if<Fault>(&told);
   if (fault == nullptr) {
-    return std::unexpected("sent an invalid response to a test write");
+    return std::unexpected(WriteFailure{"sent an invalid response to a test write"});
   }
-  return std::unexpected((fault->kind == FaultKind::denied ? "this user cannot take locks: " : "") +
-                         without_server_name(fault->text, server));
+  const bool is_denied = fault->kind == FaultKind::denied;
+  return std::unexpected(WriteFailure{
+      (is_denied ? "this user cannot take locks: " : "") + without_server_name(fault->text, server),
+      is_denied});
 }
 
 WriteResult overdue_write(const BlockingQueries& queries, std::size_t index, std::string cause) {
@@ -27,9 +29,9 @@ WriteResult overdue_write(const BlockingQueries& queries, std::size_t index, std
     cause = fmt::format("; check the server's load{}",
                         queries.config().servers[index].backend->wording().slow_write_hint);
   }
-  return std::unexpected(fmt::format("a test write did not finish within {:g} s{}",
-                                     std::chrono::duration<double>(queries.limits().answer).count(),
-                                     cause));
+  return std::unexpected(WriteFailure{
+      fmt::format("a test write did not finish within {:g} s{}",
+                  std::chrono::duration<double>(queries.limits().answer).count(), cause)});
 }
 
 }  // namespace

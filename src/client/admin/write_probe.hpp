@@ -1,5 +1,5 @@
 // Tests whether this client can write a new lock to each server. This one test serves status,
-// doctor, top, the dashboard and the metrics.
+// doctor, check, top, the dashboard and the metrics.
 //
 // Invariants:  a server passes only by answering TryCommit with CommitTook.
 // Threads:     as BlockingQueries.
@@ -16,8 +16,13 @@
 
 namespace dexlock {
 
+struct WriteFailure {
+  std::string text;
+  bool is_denied = false;  // This client lacks the permission, but others may be able to write.
+};
+
 // This is the duration of the write, or the reason why the client cannot write.
-using WriteResult = std::expected<std::chrono::nanoseconds, std::string>;
+using WriteResult = std::expected<std::chrono::nanoseconds, WriteFailure>;
 
 class WriteProbe {
  public:

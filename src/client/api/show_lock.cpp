@@ -1,8 +1,11 @@
 // What is known of locks and stores, as text for people.
+#include "client/api/show_lock.hpp"
+
 #include <fmt/format.h>
 
 #include <filesystem>
 #include <fstream>
+#include <utility>
 
 #include "base/quoted_text.hpp"
 #include "base/server_message.hpp"
@@ -109,8 +112,10 @@ std::string own_text(const OwnHoldStatus& own) {
   return own.unconfirmed ? "not held (a release is not confirmed yet)\n" : "not held\n";
 }
 
-Result<std::string> describe_lock(const OneShotOptions& options, const InspectorOptions& inspecting,
-                                  bool limits_grow) {
+}  // namespace
+
+Result<LockDescription> describe_lock(const OneShotOptions& options,
+                                      const InspectorOptions& inspecting, bool limits_grow) {
   TRY(LockName::parse(options.name));
   const auto own = own_hold(options.name, options.owner);
   TRY_ASSIGN(const auto inspector, JobInspector::open(inspecting, options.keeper, limits_grow));
@@ -149,17 +154,17 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
   for (const std::string& problem : servers.problems) {
     text += "  note: " + one_line(problem) + '\n';
   }
-  return text;
+  return LockDescription{std::move(text), is_confirmed(seen)};
 }
 
-}  // namespace
-
 Result<std::string> show_lock(const OneShotOptions& options) {
-  return describe_lock(options, {.majority_is_enough = true}, true);
+  TRY_ASSIGN(auto shown, describe_lock(options, {.majority_is_enough = true}, true));
+  return std::move(shown.text);
 }
 
 Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
-  return describe_lock(options, inspecting, false);
+  TRY_ASSIGN(auto shown, describe_lock(options, inspecting));
+  return std::move(shown.text);
 }
 
 Result<std::string> lock_scope() {

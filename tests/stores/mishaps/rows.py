@@ -412,6 +412,7 @@ async def read_only_user_reads(cell: Cell) -> None:
     await cell.store.make_read_only()
     for line in "list", "show job", "check --succeeded-within 1h job":
         await cell.run(line, says="job")
+    await cell.run("check --all", says="OK - .*writes were not tested")
 
 
 @row()
@@ -481,7 +482,8 @@ async def block_new_locks(cell: Cell) -> None:
 @row(Ability.INSPECTS, stage=Stage.BLOCKED)
 async def unwritable_status(cell: Cell) -> None:
     await block_new_locks(cell)
-    await expect_red(cell, cell.store.blocked_cause)
+    await asyncio.gather(expect_red(cell, cell.store.blocked_cause),
+                         cell.run("check --all", 1, says=cell.store.blocked_cause))
 
 
 @row(Ability.WRITES, stage=Stage.BLOCKED)

@@ -352,6 +352,11 @@ class FilesSession final : public Conversation {
         handler(Fault{FaultKind::full, options_.server + ": " + *refusal});
       } else if (const auto problem = rehearsal_problem(result)) {
         handler(Fault{FaultKind::full, options_.server + ": " + *problem});
+      } else if (result.starts_with("! write") && result.contains("Permission denied")) {
+        handler(Fault{FaultKind::denied,
+                      options_.server +
+                          ": cannot write its store: permission denied; log in as the "
+                          "user who owns the store, or give this user write permission"});
       } else if (result.starts_with("! write")) {
         handler(Fault{FaultKind::full, options_.server +
                                            ": cannot write its store, so this user cannot take "
