@@ -38,7 +38,7 @@ try_write() {
     if test ! -w "$dir"; then answer='! write'; elif test -n "$rehearsal"; then rehearse "$rehearsal"; fi;
     rehearsal=; return; fi;
   find_floor || return; new_scratch; answer='! write';
-  for file in "$dir/$active" "$staging"; do test ! -d "$file" || test -w "$file" || return; done;
+  for file in "$dir/$active" "$staging"; do test ! -d "$file" || test -w "$file" || full "$file" || return; done;
   mkdir "$temp" && echo test > "$temp/c" && true > "$temp/p" && { test "$sync_by" = all || flush "$temp/c"; } &&
     mv -f "$temp/p" "$temp/q" && answer=ok; rm -rf "$temp"; };
 
