@@ -55,22 +55,13 @@ int become(std::vector<std::string> words) {
   return static_cast<int>(error == ENOENT ? ExitStatus::not_found : ExitStatus::not_executable);
 }
 
-// As one word of a POSIX shell.
-std::string quoted(const std::string& word) {
-  std::string text = "'";
-  for (const char c : word) {
-    text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  }
-  return text + '\'';
-}
-
 // The guard runs where the resource is, and the command with it.
 int guard_over_ssh(const GuardOptions& options, const std::string& host, const std::string& path) {
   std::string there = "exec dex-lock guard --token " + options.token + " --name " +
-                      quoted(options.name) + " --wait " + quoted(options.wait) + ' ' +
-                      quoted(path) + " --";
+                      quoted_word(options.name) + " --wait " + quoted_word(options.wait) + ' ' +
+                      quoted_word(path) + " --";
   for (const std::string& word : options.command) {
-    there += ' ' + quoted(word);
+    there += ' ' + quoted_word(word);
   }
   const std::string ssh = from_environment("DEXLOCK_SSH");
   static_cast<void>(become({ssh.empty() ? "ssh" : ssh, "--", host, there}));

@@ -15,12 +15,15 @@
 #include <optional>
 #include <string_view>
 
+#include "base/try.hpp"
+#include "cli/guard/token_place.hpp"
 #include "os/platform/files.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::string_view kFormat = "dex-lock-token 1 ";
+constexpr const char* kTokenSuffix = ".dex-lock-token";
 constexpr std::size_t kTextMax = 512;
 constexpr int kTurnPollMs = 20;
 
@@ -51,34 +54,63 @@ std::optional<Highest> parse(std::string_view text) {
   return text_of(highest) == text ? std::optional(std::move(highest)) : std::nullopt;
 }
 
+std::string stem_of(const std::filesystem::path& resource) {
+  return resource.parent_path().string() + "/." + resource.filename().string();
+}
+
+// The command raises the token of the new path, so the highest one wins in any order of the hosts.
+std::string token_transfer_text(const std::filesystem::path& resource, const std::string& to) {
+  const auto highest =
+      parse(read_small(stem_of(resource) + kTokenSuffix, kTextMax).value_or(std::string()));
+  if (!highest) {
+    return "";
+  }
+  return fmt::format(
+      " | first copy this host's token there, and do the same on each host that has guarded it "
+      "(status 121 means that a higher token has already been copied): | dex-lock guard --name {} "
+      "--token {} {} -- true",
+      quoted_word(highest->lock), highest->token, quoted_word(to));
+}
+
+Result<void> check_token_place(const std::filesystem::path& resource) {
+  const TokenPlace place = token_place_of(resource);
+  if (place == TokenPlace::with_data) {
+    return {};
+  }
+  const bool is_directory = place == TokenPlace::outside_mounted_directory;
+  const std::string instead = is_directory ? resource / "files" : "/var/lib" / resource.filename();
+  const std::string text =
+      place == TokenPlace::lost_at_reboot
+          ? "a reboot would lose the token of this device, which is saved in "
+          : "this is a mount point, so other hosts would not see its token, which is saved in ";
+  const char* remedy =
+      is_directory ? "keep the data in a directory inside the mount, and guard that directory"
+                   : "guard a path on a persistent disk that all writers use";
+  return fail(Errc::bad_argument,
+              fmt::format("{}{} | {}, such as {}{}", text, resource.parent_path().string(), remedy,
+                          instead, token_transfer_text(resource, instead)));
+}
+
 }  // namespace
 
+std::string quoted_word(const std::string& word) {
+  std::string text = "'";
+  for (const char c : word) {
+    text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  }
+  return text + '\'';
+}
+
 Result<TokenRecord> TokenRecord::open(const std::string& path) {
-  if (path.empty()) {
-    return fail(Errc::bad_argument, "the resource name is empty");
-  }
-  // Whatever it is called by: what a link leads to.
-  std::error_code error;
-  std::filesystem::path resource =
-      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
-  if (error) {
-    return fail(Errc::io, "cannot access " + path + ": " + error.message());
-  }
-  if (!resource.has_filename()) {
-    resource = resource.parent_path();  // "dir/"
-  }
-  if (!resource.has_filename()) {
-    return fail(Errc::bad_argument,
-                path + " has no file name, so a token file cannot be stored next to it");
-  }
-  const std::string directory = resource.parent_path();
-  const std::string stem = directory + "/." + resource.filename().string();
+  TRY_ASSIGN(const auto resource, resolve_resource(path));
+  TRY(check_token_place(resource));
+  const std::string stem = stem_of(resource);
   const std::string turn = stem + ".dex-lock-turn";
   UniqueFd file(::open(turn.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666));
   if (file.get() < 0) {
     return failure("cannot open", turn);
   }
-  return TokenRecord(stem + ".dex-lock-token", directory, std::move(file));
+  return TokenRecord(stem + kTokenSuffix, resource.parent_path(), std::move(file));
 }
 
 Result<void> TokenRecord::take_turn(std::chrono::milliseconds wait) {

@@ -16,9 +16,13 @@
 
 namespace dexlock {
 
+// Returns the text as one word of a POSIX shell.
+[[nodiscard]] std::string quoted_word(const std::string& word);
+
 class TokenRecord {
  public:
-  // For the resource at `path`, which need not exist; its directory must.
+  // For the resource at `path`, which need not exist; its directory must. Fails with
+  // bad_argument if the token would not be as shared or as durable as the resource.
   [[nodiscard]] static Result<TokenRecord> open(const std::string& path);
 
   // Waits so long for whoever has the turn. held_by_other: still somebody's.
