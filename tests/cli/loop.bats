@@ -100,19 +100,7 @@ example() {
   run -1 get-lock web
   stop
   get-lock web
-  bash -c "$(example 6)"
+  bash -c "$(example 5)"
   get-lock report
   [ "$(tr '\n' ' ' <journal)" = "started stopped made " ]
-}
-
-@test "the parallel jobs of the manual take turns, and stop if the configuration is wrong" {
-  write_script import_a_batch <<'END'
-dex-lock show --json import | grep -o '"holders":\[{"token":[0-9]*' >>journal
-END
-  example 5 | write_script import
-  within "$PATIENCE" import
-  [ "$(sort -u journal | wc -l)" -eq 2 ]
-  rm journal
-  DEXLOCK_CONF=$PLACE/missing within "$PATIENCE" import
-  [ ! -e journal ]
 }

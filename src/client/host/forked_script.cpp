@@ -13,14 +13,9 @@ namespace {
 // closes it in every subshell. The descriptors that it saves during a redirection start at 10.
 constexpr int kBashScriptDescriptorMin = 48;
 
-ForkKind kind_of_bash_fork(const ProcessStat& fork) {
+bool is_script_of_bash(const ProcessStat& fork) {
   const auto files = private_input_files(fork.pid);
-  if (!files) {
-    return ForkKind::unknown;
-  }
-  return !files->empty() && files->back().descriptor >= kBashScriptDescriptorMin
-             ? ForkKind::script
-             : ForkKind::subshell;
+  return files && !files->empty() && files->back().descriptor >= kBashScriptDescriptorMin;
 }
 
 bool is_ksh_name(std::string_view path) {
@@ -43,32 +38,31 @@ std::string ksh_script_file(pid_t pid) {
 // ksh93 overwrites its arguments with those of the script, and its subshells inherit them. The new
 // text is cut to the length of the old one, so another script may differ only in its open file. A
 // second instance of the same script looks exactly like a subshell.
-ForkKind kind_of_ksh_fork(const ProcessStat& fork, const Program& program) {
+bool is_script_of_ksh(const ProcessStat& fork, const Program& program) {
   const std::string_view first = program.arguments.empty() ? "sh" : program.arguments[0].c_str();
   if (is_ksh_name(first) || first == "sh" || first == "-sh" || first.ends_with("/sh")) {
-    return ForkKind::subshell;
+    return false;
   }
   if (read_arguments(fork.pid) != read_arguments(fork.parent)) {
-    return ForkKind::script;
+    return true;
   }
   const std::string own = ksh_script_file(fork.pid);
   const std::string inherited = ksh_script_file(fork.parent);
-  return own.empty() || inherited.empty() || own == inherited ? ForkKind::unknown
-                                                              : ForkKind::script;
+  return !own.empty() && !inherited.empty() && own != inherited;
 }
 
 }  // namespace
 
-ForkKind kind_of_fork(const ProcessStat& fork, const Program& program) {
+bool is_forked_script(const ProcessStat& fork, const Program& program) {
   std::string shell = program.executable.value_or(program.command);
   if (!program.executable && !program.arguments.empty() && !shell.contains("ksh")) {
     shell = program.arguments.front();  // The command of a script with #! is the script's name.
   }
   shell.erase(0, shell.find_last_of('/') + 1);
   if (shell.contains("bash")) {
-    return kind_of_bash_fork(fork);
+    return is_script_of_bash(fork);
   }
-  return is_ksh_name(shell) ? kind_of_ksh_fork(fork, program) : ForkKind::subshell;
+  return is_ksh_name(shell) && is_script_of_ksh(fork, program);
 }
 
 }  // namespace dexlock

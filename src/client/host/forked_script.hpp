@@ -9,10 +9,9 @@
 
 namespace dexlock {
 
-enum class ForkKind { subshell, script, unknown };
-
-// `fork` is a process that has not called exec. The result is unknown for a fork of bash whose open
-// files this user cannot see, and for a fork of ksh93 that runs the same script as its parent.
-[[nodiscard]] ForkKind kind_of_fork(const ProcessStat& fork, const Program& program);
+// `fork` is a process that has not called exec. Two scripts cannot be recognized, and count as
+// subshells: a fork of bash whose open files this user cannot see, and a fork of ksh93 that runs the
+// same script as its parent.
+[[nodiscard]] bool is_forked_script(const ProcessStat& fork, const Program& program);
 
 }  // namespace dexlock

@@ -56,7 +56,7 @@ bool is_same_process(const ProcessStat& a, const ProcessStat& b) {
 struct Ancestor {
   ProcessStat stat;
   Program program;
-  bool may_be_shared = false;  // A fork below it could be a script of its own.
+  CallPath below{};
 };
 
 std::string invisible_text(pid_t pid) {
@@ -106,7 +106,14 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
   if (is_known(key_of(*child, realm))) {
     return Ancestor{.stat = *child, .program = {}};
   }
-  bool may_be_shared = false;
+  CallPath path;
+  const auto pass = [&path](const ProcessStat& process, bool is_subshell) {
+    path.processes.insert(path.processes.begin(), {process.pid, process.start});
+    if (is_subshell) {
+      path.subshells.insert(path.subshells.begin(), path.processes.front());
+    }
+  };
+  pass(*child, (child->flags & kForkedWithoutExec) != 0);
   for (int depth = 0; depth < kAncestorsMax; ++depth) {
     if (child->parent <= 1) {
       return no_owner(
@@ -115,7 +122,6 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
               : "the calling process is outside this PID namespace");
     }
     TRY_ASSIGN(auto parent, parent_of(*child));
-    parent.may_be_shared = may_be_shared;
     const ProcessStat& stat = parent.stat;
     if (is_adopted(*child, stat)) {
       return no_owner(
@@ -129,16 +135,13 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
     if (was_started_by_exec && role == ProgramRole::starter) {
       return no_owner(fmt::format("{} starts many unrelated jobs", process_text(stat)));
     }
-    if (was_started_by_exec && (role == ProgramRole::ordinary || is_known(key_of(stat, realm)))) {
+    if (was_started_by_exec ? role == ProgramRole::ordinary || is_known(key_of(stat, realm))
+                            : is_forked_script(stat, parent.program)) {
+      parent.below = std::move(path);
       return parent;
     }
-    if (!was_started_by_exec) {
-      const ForkKind kind = kind_of_fork(stat, parent.program);
-      if (kind == ForkKind::script) {
-        return parent;
-      }
-      may_be_shared = may_be_shared || kind == ForkKind::unknown;
-    }
+    // A wrapper's own fork, such as the monitor of sudo, is not a job of the script.
+    pass(stat, !was_started_by_exec && role != ProgramRole::wrapper);
     child = stat;
   }
   return no_owner(fmt::format("this process has more than {} ancestors", kAncestorsMax));
@@ -185,7 +188,7 @@ Result<OwnerIdentity> find_owner(const std::optional<std::string>& given,
                        .began = boot_time_of_start(caller.stat.start),
                        .ends_with_call = (caller.stat.flags & kForkedWithoutExec) == 0 &&
                                          ends_with(caller.program, "get-lock"),
-                       .may_be_shared = caller.may_be_shared};
+                       .call = caller.below};
 }
 
 bool has_ended(const std::string& key, const ProcessView& view) {

@@ -6,6 +6,7 @@
 // be one owner and all be told that they hold the lock.
 //
 // A script without a #! line is an owner too, even without an exec (see forked_script.hpp).
+// The subshells of one owner are kept apart by the rules in job_claim.hpp.
 //
 // A shell may run its last command in its own place (bash -c 'get-lock x && work; release-lock x').
 // Then the process that calls is the owner itself. So an owner that is known already is looked for
@@ -25,6 +26,7 @@
 #include <string>
 
 #include "base/instant.hpp"
+#include "client/host/job_claim.hpp"
 #include "client/host/process_proof.hpp"
 #include "dexlock/error.hpp"
 
@@ -41,7 +43,7 @@ struct OwnerIdentity {
   std::optional<Nanoseconds> began;
   bool ends_with_call = false;  // it is a shell that was started for this call alone
   bool is_named = false;        // It comes from --owner or DEXLOCK_OWNER.
-  bool may_be_shared = false;   // The caller could also be a script without a #! line.
+  CallPath call{};              // This is empty for a given name.
 };
 
 // Whether an owner with this key has been seen with the lock at hand.

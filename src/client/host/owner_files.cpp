@@ -77,10 +77,29 @@ OwnerFile examine_owner_file(const fs::path& path, const FileMoment& now, const 
   return file;
 }
 
+Result<OwnerTurn> try_turn_of(const fs::path& owner_file) {
+  const fs::path directory = owner_file.parent_path();
+  return OwnerTurn::try_take(OwnerTurn::files_of(directory.parent_path().parent_path(),
+                                                 directory.filename(), owner_file.filename()));
+}
+
+// A given name may have the same suffix.
+bool is_jobs_file(const fs::path& file) {
+  return file.filename().native().starts_with("pid-") && file.extension() == kJobsFileSuffix;
+}
+
+void remove_jobs_without_owner(const fs::path& jobs_file) {
+  const StatePath owner_file(fs::path(jobs_file).replace_extension());
+  if (owner_file.exists()) {
+    return;
+  }
+  if (const auto turn = try_turn_of(owner_file.path()); turn && !owner_file.exists()) {
+    StatePath(jobs_file).remove();
+  }
+}
+
 bool remove_owner_file(const OwnerFile& file, const FileMoment& now, const ProcessView& view) {
-  const fs::path directory = file.path.parent_path();
-  const auto turn = OwnerTurn::try_take(OwnerTurn::files_of(
-      directory.parent_path().parent_path(), directory.filename(), file.path.filename()));
+  const auto turn = try_turn_of(file.path);
   if (!turn) {
     return false;
   }
@@ -94,11 +113,16 @@ bool remove_owner_file(const OwnerFile& file, const FileMoment& now, const Proce
 int remove_expired_owners(const fs::path& directory, const FileMoment& now, const ProcessView& view,
                           const KeepsIdleOwner& keeps_idle) {
   std::vector<OwnerFile> files;
+  std::vector<fs::path> jobs_files;
   std::error_code error;
   fs::directory_iterator at(directory, error);
   for (; !error && at != fs::directory_iterator() && files.size() < kOwnersExaminedMax;
        at.increment(error)) {
-    files.push_back(examine_owner_file(at->path(), now, view));
+    if (is_jobs_file(at->path())) {
+      jobs_files.push_back(at->path());
+    } else {
+      files.push_back(examine_owner_file(at->path(), now, view));
+    }
   }
   // A program without a file can be mistaken for its parent (owner.hpp). Its file therefore stays
   // while another program may hold the lock.
@@ -112,6 +136,7 @@ int remove_expired_owners(const fs::path& directory, const FileMoment& now, cons
       removed += remove_owner_file(file, now, view) ? 1 : 0;
     }
   }
+  std::ranges::for_each(jobs_files, remove_jobs_without_owner);
   return removed;
 }
 

@@ -24,6 +24,8 @@ namespace dexlock {
 
 // The keys of the owners that a gateway acts for begin with this.
 inline constexpr const char* kGatewayOwner = "gateway-";
+// Released versions reject an owner's file with more fields, so its jobs have a file next to it.
+inline constexpr const char* kJobsFileSuffix = ".jobs";
 
 class OwnerState {
  public:
@@ -44,6 +46,9 @@ class OwnerState {
   void remove() const { file_.remove(); }
   // False: it has never called for this lock.
   [[nodiscard]] bool is_known() const;
+
+  // See parallel_jobs.hpp.
+  [[nodiscard]] StatePath jobs_file() const { return file_.with_suffix(kJobsFileSuffix); }
 
   // Each call is a new process, so it learns from this value that the servers are slow. The value
   // only affects time limits, and is zero if it has been lost.

@@ -38,6 +38,7 @@ struct OwnedLock {
   std::vector<Holder> rivals{};  // get-lock sets this if it finds the lock held.
   bool is_new = false;           // The owner has not called before, although it has a state file.
   bool has_dead_rival = false;   // get-lock sets this if it has warned of a dead holder.
+  bool is_left_alone = false;    // init-lock must not release the hold of another job.
   std::optional<ReportedLease> reported{};  // get-lock sets this if it succeeds.
 
   void load(Runtime& runtime) {

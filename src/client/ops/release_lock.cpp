@@ -175,23 +175,31 @@ class InitLock final : public OwnerRelease {
   using OwnerRelease::OwnerRelease;
 
   void start() {
+    if (lock_.is_left_alone) {
+      check_servers();
+      return;
+    }
     release(kTidyLimit, {}, [this](const Result<void>&) {
       drop_driver();
       lock_.state.forget(runtime().new_client_id());
-      // This step also waits until the group has been saved.
-      const auto on_change = [this] {
-        if (cluster().discovery().settled() && (is_saved_ || !cluster().group())) {
-          end_step();
-        }
-      };
-      run_step({.limit = TimeLimit::at_least(kInitLimit),
-                .begin = [this] { is_saved_ = true; },
-                .on_change = on_change},
-               [this](bool) { complete(done_, outcome()); });
+      check_servers();
     });
   }
 
  private:
+  // This step also waits until the group has been saved.
+  void check_servers() {
+    const auto on_change = [this] {
+      if (cluster().discovery().settled() && (is_saved_ || !cluster().group())) {
+        end_step();
+      }
+    };
+    run_step({.limit = TimeLimit::at_least(kInitLimit),
+              .begin = [this] { is_saved_ = true; },
+              .on_change = on_change},
+             [this](bool) { complete(done_, outcome()); });
+  }
+
   Result<void> outcome() {
     if (error()) {
       return std::unexpected(*error());

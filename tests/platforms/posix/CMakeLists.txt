@@ -47,11 +47,11 @@ posix_test(port ${tests}/verify-port ${top}/bin/dex-lock)
 file(GLOB files RELATIVE ${tests} CONFIGURE_DEPENDS ${tests}/cli/*.bats ${tests}/cli/*/*.bats ${tests}/stores/*/*.bats
      ${tests}/released/*.bats)
 # These files test features of Linux, or programs other than dex-lock.
-list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|library[a-z_]*|examples|manual|completion|plugins|rivals)[.]")
+list(FILTER files EXCLUDE REGEX "/(containers|guard_places|refused_calls|run_watchdog|keeper|library[a-z_]*|examples|manual|completion|plugins|rivals)[.]")
 foreach(file ${files})
   string(REGEX REPLACE "^.*/([^/]*)/([^/]*)[.]bats$" "\\1.\\2" name /${file})
   set(allowed)
-  if(name MATCHES "^cli[.](owner|script_owners)$" OR NOT name MATCHES "^cli[.]")
+  if(name MATCHES "^cli[.](owner|script_owners|parallel_jobs)$" OR NOT name MATCHES "^cli[.]")
     set(allowed --lenient)
   endif()
   posix_test(${name} ${allowed} ${DEXLOCK_RUN_TEST} ${tests}/${file} FILES ${tests}/${file})
