@@ -138,7 +138,8 @@ planned_test(conformance.tools_in_other_shells conformance 1200
              COMMAND $<TARGET_FILE:conformance_tests> --gtest_filter=${tools_in_other_shells})
 
 # With DEXLOCK_LONG, these tests include large cases, and those in `package` build the project again.
-set(much_longer groups.reconfigure_large groups.prune released.jobs cli.schedule cli.script_owners shell_client.direct_mode)
+set(much_longer groups.reconfigure_large groups.prune released.jobs cli.schedule cli.script_owners cli.parallel_jobs
+    shell_client.direct_mode)
 
 # bats_tests(FOLDER SECONDS) adds a test for each tests/FOLDER/*.bats. Its label is the last part of FOLDER.
 function(bats_tests folder seconds)

@@ -106,13 +106,13 @@ END
   [ -z "$stderr" ]
 }
 
-@test "get-lock warns if it cannot see whether its caller is a script without a #! line" {
+@test "scripts without a #! line are rivals even if get-lock cannot tell them from subshells" {
   two_users
-  echo 'setpriv --reuid 65533 --regid 65533 --clear-groups get-lock job; exit $?' >plain
+  echo 'setpriv --reuid 65533 --regid 65533 --clear-groups get-lock job 10m 0 60; echo $? >>statuses
+until [ "$(wc -l <statuses)" = 2 ]; do sleep 0.05; done' >plain
   chmod +x plain
-  local_locks
-  DEXLOCK_STATE=$SHARED/one HOME=$SHARED/one run -0 --separate-stderr bash -c './plain; exit $?'
-  [[ $stderr == *"script without a #! line"*"--owner"* ]]
+  DEXLOCK_LOCAL=1 DEXLOCK_STATE=$SHARED/one HOME=$SHARED/one run -0 within "$PATIENCE" bash -c './plain & ./plain & wait'
+  [ "$(sort statuses | xargs)" = "0 1" ]
 }
 
 @test "a list of lock servers under a name that is not read is refused" {

@@ -15,6 +15,7 @@
 #include "client/host/owner_state.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/owner_operations.hpp"
+#include "client/ops/parallel_jobs.hpp"
 #include "dexlock/inspection.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
@@ -28,10 +29,11 @@ namespace {
 struct OwnerCall {
   ClientContext context;
   OwnedLock lock;
+  ParallelJobs jobs;
 };
 
 // Finds the owner and waits for its turn. Fails with store_busy if another call of this owner takes
-// all of `turn_limit`.
+// all of `turn_limit`. A rival of another job may return without the turn.
 Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
                                      std::chrono::milliseconds turn_limit) {
   TRY_ASSIGN(const auto name, LockName::parse(options.name));
@@ -39,11 +41,12 @@ Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
   const std::string lock_file = key_file_name(name.text());
   TRY_ASSIGN(auto owner, find_owner_of(lock_file, context.paths.state_dir, options.owner));
   OwnerState state(context.paths.state(), lock_file, owner.key);
-  TRY(state.take_turn(turn_limit));
+  TRY_ASSIGN(auto jobs, ParallelJobs::take_turn(state, owner, turn_limit));
   state.remove_stale();
   std::string who = who_text(who_here(owner.pid, owner.command));
   return OwnerCall{std::move(context),
-                   {name.text(), std::move(owner), std::move(who), std::move(state)}};
+                   {name.text(), std::move(owner), std::move(who), std::move(state)},
+                   std::move(jobs)};
 }
 
 CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& keeper,
@@ -70,17 +73,16 @@ bool has_owners_here(const std::string& name) {
   return paths && exists(paths->state_dir / "owners" / key_file_name(name));
 }
 
-// The work under a hold that was lost may still be stopping, unless the owner has queued since.
-bool may_have_work(const OwnerState& state) {
-  const Saved saved = state.load().value_or(Saved{});
-  return saved.token.value != 0 || (saved.record && saved.maybe_listed && !saved.place);
-}
-
 Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
                                            const OneShotOptions& options, Remarks& remarks,
                                            bool is_monitor) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
-  const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
+  if (call.jobs.is_rival() || call.jobs.has_lapsed()) {
+    return TimedOutcome{.outcome = call.jobs.refuse(call.lock.state, remarks)};
+  }
+  TRY(call.jobs.claim(call.lock.state));
+  const bool is_watched =
+      interruption.start_watching && !may_have_work(call.lock.state.load().value_or(Saved{}));
   if (is_watched) {
     interruption.start_watching();
   }
@@ -104,14 +106,6 @@ Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
         ", which exits after this call, so the lock cannot be renewed or released. " +
         kNameTheOwner);
   }
-  if (outcome->held && call.lock.owner.may_be_shared) {
-    remarks.warnings.push_back(
-        "warning: cannot see whether the caller is a subshell or a script without a #! line, so "
-        "all such scripts of " +
-        call.lock.owner.shown +
-        " share this lock | add a #! line to the script, or pass --owner with a name that only "
-        "this job uses");
-  }
   return TimedOutcome{std::move(*outcome), call.lock.reported};
 }
 
@@ -129,7 +123,7 @@ Result<TimedOutcome> run_get_lock(const Interruption& interruption, const OneSho
 // has renewed the lease in the meantime, its caller relies on it, so it stays.
 void give_up_reported_lease(const OneShotOptions& options, const LeaseDeadline& lease) {
   const auto call = prepare_owner_call(options, {});
-  const auto saved = call ? call->lock.state.load() : std::nullopt;
+  const auto saved = call && !call->jobs.is_rival() ? call->lock.state.load() : std::nullopt;
   if (saved && saved->start.boot == lease.start().boot) {
     static_cast<void>(call->lock.state.save(given_up(*saved)));
   }
@@ -192,9 +186,16 @@ void register_refused_owner(const std::string& name) {
 
 Result<void> release_lock(const OneShotOptions& options, Remarks& remarks) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, kShortestCall));
-  return engine_for(call, options.keeper, remarks).run<void>([&](Engine& engine, auto done) {
-    return start_release_lock(engine, call.lock, remarks, std::move(done));
-  });
+  if (!call.jobs.may_release()) {
+    call.jobs.keep_hold(call.lock.state, remarks);
+    return {};
+  }
+  auto released =
+      engine_for(call, options.keeper, remarks).run<void>([&](Engine& engine, auto done) {
+        return start_release_lock(engine, call.lock, remarks, std::move(done));
+      });
+  call.jobs.leave(call.lock.state);
+  return released;
 }
 
 Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
@@ -204,6 +205,9 @@ Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
                 "--to is empty; name a waiter, or omit --to to hand the lock to the next waiter");
   }
   TRY_ASSIGN(auto call, prepare_owner_call(options, kHandOverLimit));
+  if (!call.jobs.may_release()) {
+    return ChangeOutcome{.done = false, .reason = "the lock is " + call.jobs.holder_text()};
+  }
   return engine_for(call, std::nullopt, remarks).run<ChangeOutcome>([&](Engine& engine, auto done) {
     return start_handover(engine, call.lock, to, std::move(done));
   });
@@ -217,6 +221,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
     prepared = prepare_owner_call({.name = options.name, .owner = "new-group"}, kShortestCall);
   }
   TRY_ASSIGN(auto call, std::move(prepared));
+  call.lock.is_left_alone = !call.jobs.may_release();
   ClientContext& context = call.context;
   remarks.warnings = context.config.warnings;
   if (auto warning = context.fallback.warning()) {
@@ -231,6 +236,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   const auto formed = own.run<void>([&](Engine& engine, auto done) {
     return start_init_lock(engine, call.lock, remarks, std::move(done));
   });
+  call.jobs.leave(call.lock.state);
   if (!formed || !options.new_group) {
     return formed;
   }
@@ -263,9 +269,11 @@ Result<std::optional<OwnHoldStatus>> own_hold(const std::string& name,
   }
   constexpr std::chrono::milliseconds kTurnLimit{2'000};
   OwnerState state(paths.state_dir, lock_file, found->key);
-  static_cast<void>(state.take_turn(kTurnLimit));  // reading is harmless without it
+  // Reading is harmless without the turn.
+  static_cast<void>(ParallelJobs::take_turn(state, *found, kTurnLimit));
   state.remove_stale();
-  const Saved saved = state.load().value_or(Saved{});
+  const Saved saved =
+      ParallelJobs(state, *found).may_release() ? state.load().value_or(Saved{}) : Saved{};
   OwnHoldStatus sight{.owner = found->shown, .unconfirmed = saved.maybe_listed};
   const LeaseDeadline belief(saved.start, saved.lease);
   const Instant at = now();

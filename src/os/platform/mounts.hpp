@@ -27,6 +27,12 @@ void label_with_mount(const std::filesystem::path& file);
 // Returns false for a file without a label.
 [[nodiscard]] bool is_from_earlier_mount(const std::filesystem::path& file);
 
+// Returns a word that is the same for all mounts of one file system, or nothing if it is unknown.
+// `path` must be absolute and have no links.
+[[nodiscard]] std::optional<std::string> mounted_device_of(const std::filesystem::path& path);
+// Returns true if a reboot is known to empty the file system that has `path`.
+[[nodiscard]] bool is_kept_in_memory(const std::filesystem::path& path);
+
 // If something is mounted at `path`, returns its path within its own file system. `path` must be
 // absolute and have no links.
 [[nodiscard]] std::optional<std::string> mounted_at(const std::filesystem::path& path);

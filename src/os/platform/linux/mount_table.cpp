@@ -100,6 +100,12 @@ bool is_systemd_private_tmp(const MountEntry& mount) {
 
 }  // namespace
 
+std::optional<std::string> mounted_device_in(std::string_view table, std::string_view path) {
+  const std::vector<MountEntry> mounts = parse_mount_table(table);
+  const MountEntry* mount = visible_mount(mounts, path);
+  return mount != nullptr ? std::optional(std::string(mount->device)) : std::nullopt;
+}
+
 std::optional<std::string> mounted_in(std::string_view table, std::string_view path) {
   const std::vector<MountEntry> mounts = parse_mount_table(table);
   const MountEntry* mount = visible_mount(mounts, path);

@@ -12,6 +12,8 @@
 
 namespace dexlock {
 
+[[nodiscard]] std::optional<std::string> mounted_device_in(std::string_view table,
+                                                           std::string_view path);
 [[nodiscard]] std::optional<std::string> mounted_in(std::string_view table, std::string_view path);
 
 // `path` is absolute and has no links. `read_init_table` returns the table of process 1, or nothing

@@ -23,6 +23,7 @@ namespace dexlock {
 namespace {
 
 constexpr const char* kMountLabel = "user.dex-lock.mount";
+constexpr const char* kMemoryMountId = "fs-memory";
 
 // Before Linux 4.14, a new directory in /sys could get the inode number of a removed one.
 bool reuses_sysfs_inodes() {
@@ -62,7 +63,7 @@ std::string global_mount_id(const std::filesystem::path& path) {
     case F2FS_SUPER_MAGIC:
       return sysfs_mount_id(path, "f2fs");
     case TMPFS_MAGIC:
-      return "fs-memory";  // No file survives an unmount.
+      return kMemoryMountId;  // No file survives an unmount.
     default:
       return "";
   }
@@ -102,6 +103,14 @@ bool is_from_earlier_mount(const std::filesystem::path& file) {
   const ssize_t size = ::getxattr(file.c_str(), kMountLabel, label.data(), label.size());
   const std::string id = size > 0 ? global_mount_id(file) : "";
   return !id.empty() && id != std::string_view(label.data(), static_cast<std::size_t>(size));
+}
+
+std::optional<std::string> mounted_device_of(const std::filesystem::path& path) {
+  return mounted_device_in(read_whole("/proc/self/mountinfo").value_or(""), path.native());
+}
+
+bool is_kept_in_memory(const std::filesystem::path& path) {
+  return global_mount_id(path) == kMemoryMountId;
 }
 
 std::optional<std::string> mounted_at(const std::filesystem::path& path) {
