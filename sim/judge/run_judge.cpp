@@ -33,7 +33,9 @@ std::string fault_of_lost_run(const RunClaims& claims, const RunHistory& history
   if (claims.succeeded) {
     return "it stores an outcome";
   }
-  if (!program.saw_danger_before_exit && !program.was_killed_by_sentinel &&
+  const bool had_to_stop_workers =
+      program.left_workers && (program.status != Termination{} || history.was_signaled);
+  if (!program.saw_danger_before_exit && !program.was_killed_by_sentinel && !had_to_stop_workers &&
       !program.sentinel_died && !outlasted_time_limit(program) && !outlasted_replacement(program) &&
       program.lease_age_at_exit + history.clock_error < history.terms.lease) {
     return "the program exited by itself while the lock was held";

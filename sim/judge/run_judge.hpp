@@ -24,6 +24,7 @@ struct ProgramHistory {
   Nanoseconds gone_after_deadline{};  // This counts from the sentinel's deadline.
   bool was_killed_by_sentinel = false;
   bool sentinel_died = false;
+  bool left_workers = false;  // Other processes than daemons existed when the main process exited.
 
   // These two are true times.
   Nanoseconds exited_at{};

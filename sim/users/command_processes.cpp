@@ -22,7 +22,7 @@ bool CommandProcesses::start(Instant deadline, std::optional<Nanoseconds> durati
   report_ = {};
   set_deadline(deadline);
   while (sim_.fault(400'000)) {
-    processes_.emplace_back();
+    processes_.push_back({.is_daemon = happens(sim_.random, 500'000)});
   }
   processes_.push_back({.is_main = true,
                         .exits_at = duration ? sim_.now() + *duration : Nanoseconds::max(),
@@ -52,6 +52,15 @@ void CommandProcesses::send_signal(int signal, bool to_all) {
   }
 }
 
+void CommandProcesses::signal_workers(int signal) {
+  continue_all();
+  for (Member& process : processes_) {
+    if (!are_killed_ && !process.is_daemon) {
+      react_to_signal(process, signal);
+    }
+  }
+}
+
 // A process ignores the signal, dies of it, or cleans up and exits with 0. One that handles SIGHUP
 // only reloads its configuration.
 void CommandProcesses::react_to_signal(Member& process, int signal) {
@@ -62,7 +71,8 @@ void CommandProcesses::react_to_signal(Member& process, int signal) {
   const Nanoseconds longest = has_handler && sim_.fault(500'000) ? limit_ / 3 : Nanoseconds();
   const Nanoseconds exits_at = sim_.now() + between(sim_.random, {}, longest);
   if (exits_at < process.exits_at && !(has_handler && signal == kSighup)) {
-    process = {process.is_main, exits_at, {.signal = has_handler ? 0 : signal}, true};
+    process = {
+        process.is_main, exits_at, {.signal = has_handler ? 0 : signal}, true, process.is_daemon};
   }
 }
 
@@ -73,7 +83,7 @@ void CommandProcesses::kill_all(bool as_slowly_as_possible) {
     return;
   }
   for (Member& process : processes_) {
-    process = {process.is_main, Nanoseconds::max(), {.signal = kSigkill}, true};
+    process = {process.is_main, Nanoseconds::max(), {.signal = kSigkill}, true, process.is_daemon};
   }
   if (!as_slowly_as_possible) {
     remove_by(instant_after(host_.now(), between(sim_.random, {}, limit_ / 50)));
@@ -156,6 +166,7 @@ void CommandProcesses::note_exit(const Member& process) {
   history.exited_at = sim_.now();
   history.running_time = host_.now().boot - started_at_;
   history.lease_age_at_exit = elapsed_for_holder(lease_start_, host_.now());
+  history.left_workers = std::ranges::count(processes_, false, &Member::is_daemon) > 1;
   report_ = {.has_ended = true,
              .status = process.status,
              .ended_at = host_.now(),
@@ -178,6 +189,10 @@ std::optional<Nanoseconds> CommandProcesses::next_event() const {
     next = std::min(next, host_.clock().when_holder_counts(*gone_at_, {}, sim_.now()));
   }
   return next;
+}
+
+bool CommandProcesses::has_workers() const {
+  return !std::ranges::all_of(processes_, &Member::is_daemon);
 }
 
 bool CommandProcesses::is_main_running() const {

@@ -25,6 +25,7 @@ class CommandProcesses {
   [[nodiscard]] bool start(Instant deadline, std::optional<Nanoseconds> duration, int exit_code);
   void set_deadline(Instant deadline);
   void send_signal(int signal, bool to_all);
+  void signal_workers(int signal);
   void continue_all() { is_suspended_ = false; }
   [[nodiscard]] ProgramReport take_report();
   [[nodiscard]] bool has_new_report() const { return has_new_report_; }
@@ -42,6 +43,7 @@ class CommandProcesses {
 
   [[nodiscard]] bool is_empty() const { return processes_.empty(); }
   [[nodiscard]] bool is_main_running() const;
+  [[nodiscard]] bool has_workers() const;
 
   ProgramHistory history;
 
@@ -51,6 +53,7 @@ class CommandProcesses {
     Nanoseconds exits_at = Nanoseconds::max();
     Termination status{};
     bool is_cut_short = false;
+    bool is_daemon = false;
   };
 
   void react_to_signal(Member& process, int signal);

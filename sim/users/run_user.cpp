@@ -134,13 +134,14 @@ void RunUser::guard() {
   }
 }
 
-// A command that exits under the lock may leave daemons behind. If it was being stopped, end_run()
-// checks that it has not.
+// A command that exits under the lock may leave daemons behind, and also workers if it succeeds. If
+// it was being stopped, end_run() checks that it has not.
 bool RunUser::needs_lock() const {
   const ProgramHistory& program = processes_->history;
   const bool may_leave_daemons =
       run_ && program.is_command && program.has_started && !processes_->is_main_running() &&
       !program.saw_danger_before_exit && !program.sentinel_died &&
+      (program.status == Termination{} || !processes_->has_workers()) &&
       program.lease_age_at_exit < terms_.lease + run_->history.clock_error;
   return !processes_->is_empty() && !may_leave_daemons;
 }
@@ -178,6 +179,8 @@ void RunUser::end_run() {
   const ProgramHistory& program = history.program;
   if (!processes_->is_empty() && (was_stopped || !program.is_command || program.sentinel_died)) {
     report_fault(exits + ", but has left a process running");
+  } else if (processes_->has_workers() && claims.succeeded == false) {
+    report_fault(exits + ", but has left a worker of a failed command running");
   } else if (const std::string fault = fault_of_run(claims, history); !fault.empty()) {
     report_fault(exits + ", but " + fault);
   }

@@ -91,6 +91,7 @@ class RunUser : public LeaseHolder {
   void read_lease();
   void send_signal(int signal, bool to_all);
   void record_fence();
+  void report_search(bool has_found);
   void block(Blocker blocker, Nanoseconds until = {});
 
   // run_user_faults.cpp disturbs the run.

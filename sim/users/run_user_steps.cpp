@@ -55,11 +55,9 @@ void RunUser::perform(const GuardianStep& step) {
       }
       return;
     case Kind::read_survivors:
-      machine.on_survivors(!processes_->is_empty());
-      if (run.history.search_time.count() != 0) {
-        block(Blocker::search, host_.now().boot + run.history.search_time);
-      }
-      return;
+      return report_search(!processes_->is_empty());
+    case Kind::read_workers:
+      return report_search(processes_->has_workers());
     case Kind::reap_hooks:
       if (run.wanted_hook_ends_at && *run.wanted_hook_ends_at <= sim_.now()) {
         run.wanted_hook_ends_at.reset();
@@ -77,6 +75,8 @@ void RunUser::perform(const GuardianStep& step) {
     case Kind::signal_all:
     case Kind::signal_command:
       return send_signal(step.signal, step.kind == Kind::signal_all);
+    case Kind::signal_workers:
+      return processes_->signal_workers(step.signal);
     case Kind::continue_all:
       return processes_->continue_all();
     case Kind::suspend_self:
@@ -94,6 +94,13 @@ void RunUser::perform(const GuardianStep& step) {
       return run.guardian.reset();
     default:
       return;  // The other steps do not affect the simulated processes.
+  }
+}
+
+void RunUser::report_search(bool has_found) {
+  run_->guardian->on_survivors(has_found);
+  if (run_->history.search_time.count() != 0) {
+    block(Blocker::search, host_.now().boot + run_->history.search_time);
   }
 }
 

@@ -144,12 +144,34 @@ void GuardedProcess::signal_command(int signal) {
   }
 }
 
-std::optional<ProcessStat> GuardedProcess::of_another_user() const {
-  const auto left = survivors();
-  const auto found = std::ranges::find_if(left, [](const ProcessStat& process) {
-    return ::kill(process.pid, 0) != 0 && errno == EPERM;
+// The command starts in the session of `run`.
+std::vector<ProcessStat> GuardedProcess::workers() const {
+  std::vector<ProcessStat> left = all();
+  std::erase_if(left, [session = ::getsid(0)](const ProcessStat& process) {
+    return process.session != session;
   });
-  return found == left.end() ? std::nullopt : std::optional(*found);
+  return left;
+}
+
+void GuardedProcess::signal_workers(int signal) const {
+  const std::vector<ProcessStat> left = workers();
+  signal_each(left, signal);
+  signal_each(left, SIGCONT);
+}
+
+bool GuardedProcess::has_workers() const {
+  // /proc may hide some members of the control group.
+  const auto members = group_ != nullptr ? group_->processes() : std::vector<pid_t>{};
+  if (std::ranges::any_of(members, [](pid_t pid) { return ::getsid(pid) == ::getsid(0); })) {
+    return true;
+  }
+  // A search can miss a worker whose parent exits meanwhile, so an empty one is repeated.
+  for (int search = 0; search < 2; ++search) {
+    if (!workers().empty()) {
+      return true;
+    }
+  }
+  return false;
 }
 
 bool GuardedProcess::reap() {
@@ -184,7 +206,7 @@ ProgramReport GuardedProcess::take_report() {
   return report;
 }
 
-bool GuardedProcess::anything_left() {
+bool GuardedProcess::anything_left(bool only_workers) {
   const ReadFailures failures;
   // /proc may hide some members of the control group.
   bool found = !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
@@ -193,6 +215,7 @@ bool GuardedProcess::anything_left() {
     report_.sentinel_died = has_new_report_ = true;
     found = found || !survivors().empty();
   }
+  found = found && (!only_workers || report_.sentinel_died || has_workers());
   if (failures.any() && !std::exchange(has_reported_read_failure_, true)) {
     complain_at_once("cannot check whether the command has stopped: " + ReadFailures::reason() +
                      "; dex-lock keeps trying, and does not release the lock until then");

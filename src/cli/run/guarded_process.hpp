@@ -39,6 +39,7 @@ class GuardedProcess {
   // To the command and all that has come of it.
   void signal_all(int signal);
   void signal_command(int signal);
+  void signal_workers(int signal) const;
 
   // A stopped sentinel guards nothing and tells nothing.
   void keep_guarded() const { sentinel_.go_on(); }
@@ -51,11 +52,13 @@ class GuardedProcess {
   // This is readable when the sentinel has sent a message.
   [[nodiscard]] int news_fd() const { return sentinel_.fd(); }
 
-  // One that takes no signal from this user, if there is any: as those of sudo.
-  [[nodiscard]] std::optional<ProcessStat> of_another_user() const;
+  // This may miss some of the command's processes while it finds others.
+  [[nodiscard]] std::vector<ProcessStat> survivors() const;
+  // Returns the command's processes that have not started a session of their own.
+  [[nodiscard]] std::vector<ProcessStat> workers() const;
 
   // Returns false only if a complete search has found none of its processes.
-  [[nodiscard]] bool anything_left();
+  [[nodiscard]] bool anything_left(bool only_workers);
 
   // The terminal follows the command, where the guardian was in its foreground.
   void give_terminal() const;
@@ -72,7 +75,7 @@ class GuardedProcess {
   // Reads the sentinel's messages. Returns true once the command has ended.
   bool reap();
   [[nodiscard]] std::vector<ProcessStat> all() const;
-  [[nodiscard]] std::vector<ProcessStat> survivors() const;
+  [[nodiscard]] bool has_workers() const;
 
   Sentinel& sentinel_;
   const Cgroup* group_;

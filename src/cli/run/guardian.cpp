@@ -66,7 +66,8 @@ class Guardian {
       case Kind::read_signals:
         return read_signals();
       case Kind::read_survivors:
-        return machine_.on_survivors(process_->anything_left());
+      case Kind::read_workers:
+        return machine_.on_survivors(process_->anything_left(step.kind == Kind::read_workers));
       case Kind::reap_hooks:
         return reap_hooks();
       case Kind::arm_watchdog:
@@ -82,6 +83,8 @@ class Guardian {
         return process_->signal_all(step.signal);
       case Kind::signal_command:
         return process_->signal_command(step.signal);
+      case Kind::signal_workers:
+        return process_->signal_workers(step.signal);
       case Kind::continue_all:
         return process_->signal_all(SIGCONT);
       case Kind::continue_sentinel:
@@ -101,13 +104,11 @@ class Guardian {
       case Kind::report_loss:
         return report_loss();
       case Kind::report_overdue:
-        return complain_at_once("lock " + options_.lease.name +
-                                " is lost: this process was paused for too long (by a suspend, "
-                                "SIGSTOP or overload); the command was killed during the pause");
+        return report_pause("the command was killed during the pause");
       case Kind::report_late_exit:
-        return complain_at_once("lock " + options_.lease.name +
-                                " is lost: this process was paused for too long (by a suspend, "
-                                "SIGSTOP or overload); the command may have outlasted its lease");
+        return report_pause("the command may have outlasted its lease");
+      case Kind::report_workers:
+        return report_workers();
       case Kind::report_dead_sentinel:
         return complain_at_once(
             "a dex-lock helper process died, so the command could no longer be supervised and was "
@@ -193,7 +194,32 @@ class Guardian {
                              machine_.lease_start().boot, options_.lease.timeout);
     complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command" +
                      renewal_problems(context_.lease));
-    if (const auto other = process_->of_another_user()) {
+    report_other_user(process_->survivors());
+  }
+
+  void report_pause(const std::string& result) const {
+    complain_at_once("lock " + options_.lease.name +
+                     " is lost: this process was paused for too long (by a suspend, SIGSTOP or "
+                     "overload); " +
+                     result);
+  }
+
+  void report_workers() const {
+    const auto workers = process_->workers();
+    if (!workers.empty() && program_.words > 0) {  // A failed hook has its own message.
+      complain_at_once(
+          "the command did not succeed, so its background processes are stopped before lock " +
+          options_.lease.name + " is released, such as " + std::to_string(workers.front().pid) +
+          " (" + workers.front().command + ") | to let a daemon survive, start it with setsid");
+    }
+    report_other_user(workers);
+  }
+
+  static void report_other_user(const std::vector<ProcessStat>& processes) {
+    const auto other = std::ranges::find_if(processes, [](const ProcessStat& process) {
+      return ::kill(process.pid, 0) != 0 && errno == EPERM;
+    });
+    if (other != processes.end()) {
       complain_at_once("cannot stop process " + std::to_string(other->pid) + " (" + other->command +
                        "), which runs as another user; run dex-lock itself as that user");
     }

@@ -57,6 +57,10 @@ struct Driver {
       }
     } else if (step.kind == Kind::read_survivors) {
       machine.on_survivors(has_survivors);
+    } else if (step.kind == Kind::read_workers) {
+      machine.on_survivors(has_workers);
+    } else if (step.kind == Kind::signal_workers) {
+      sent_to_workers.push_back(step.signal);
     } else if (step.kind == Kind::arm_watchdog) {
       machine.on_watchdog_armed(60s);
     } else if (step.kind == Kind::signal_all) {
@@ -67,6 +71,11 @@ struct Driver {
   }
 
   void exit_at(Nanoseconds at) { program = {.has_ended = true, .ended_at = {at, at}}; }
+  void fail_with_workers_at(Nanoseconds at) {
+    exit_at(at);
+    program.status.code = 3;
+    has_survivors = has_workers = true;
+  }
   [[nodiscard]] bool did(Kind kind) const {
     return std::ranges::count(steps, kind, &GuardianStep::kind) > 0;
   }
@@ -85,12 +94,14 @@ struct Driver {
   bool is_broken = false;
   ProgramReport program;
   bool has_survivors = false;
+  bool has_workers = false;
   Signals received;
   std::size_t interrupt_before = 0;
   std::function<void()> interruption;
 
   std::vector<GuardianStep> steps;
   Signals sent;
+  Signals sent_to_workers;
   std::vector<Nanoseconds> deadlines;
 };
 
@@ -126,9 +137,52 @@ TEST(GuardianMachine, PassesRenewalsOnAndLeavesDaemonsAlone) {
   EXPECT_EQ(run.deadlines.back(), 116s);
   EXPECT_EQ(run.machine.work_deadline(), 110s);
   run.exit_at(30s);
-  run.has_survivors = true;
+  run.has_survivors = run.has_workers = true;
   EXPECT_EQ(run.fate_at(30s), Fate::exited);
   EXPECT_EQ(run.sent, Signals{});
+}
+
+TEST(GuardianMachine, StopsOnlyTheWorkersOfAFailedProgramAndKeepsItsStatus) {
+  Driver run({.time_limit = 12s});
+  run.run_at(0s);
+  run.fail_with_workers_at(10s);
+  run.run_at(10'999ms);
+  EXPECT_EQ(run.sent_to_workers, Signals{});
+  run.run_at(11s);
+  run.renewed_at = 15s;
+  EXPECT_GE(run.run_at(16s).until, 16s + 20ms);
+  EXPECT_EQ(run.deadlines.back(), 111s);
+  EXPECT_EQ(run.sent_to_workers, Signals{kSigterm});
+  run.run_at(17s);
+  EXPECT_EQ(run.sent_to_workers, (Signals{kSigterm, kSigkill}));
+  run.has_workers = false;
+  EXPECT_EQ(run.fate_at(18s), Fate::exited);
+  EXPECT_EQ(run.machine.result().status.code, 3);
+  EXPECT_EQ(run.sent, Signals{});
+}
+
+TEST(GuardianMachine, TreatsAnInterruptedProgramAsFailed) {
+  for (const int signal : {kSigterm, kSighup}) {
+    Driver run;
+    run.run_at(0s);
+    run.received = {signal};
+    run.exit_at(10s);
+    run.has_workers = true;
+    EXPECT_EQ(run.does_at(11s, Kind::signal_workers), signal == kSigterm);
+  }
+}
+
+TEST(GuardianMachine, StopsDaemonsTooIfTheLockIsLostWhileWorkersRemain) {
+  Driver run;
+  run.run_at(0s);
+  run.fail_with_workers_at(89s);
+  run.run_at(89s);
+  EXPECT_TRUE(run.does_at(90s, Kind::report_loss));
+  run.has_workers = false;
+  EXPECT_EQ(run.run_at(96s).kind, Kind::wait);
+  EXPECT_EQ(run.sent, (Signals{kSigterm, kSigkill}));
+  run.has_survivors = false;
+  EXPECT_EQ(run.fate_at(97s), Fate::lost);
 }
 
 TEST(GuardianMachine, SignalsAndThenKillsDespiteALateRenewal) {

@@ -15,6 +15,10 @@ constexpr std::chrono::milliseconds kShortestRest{20};
 constexpr std::chrono::milliseconds kLongestRest{200};
 constexpr int kRestFactor = 9;
 
+// After a failure, a logger such as tee needs a moment to write the program's last lines, and a
+// daemon that is starting needs one to create its session.
+constexpr std::chrono::seconds kWorkersSettle{1};
+
 constexpr std::chrono::milliseconds kLastFeedMargin{20};
 constexpr int kFeedsPerInterval = 6;
 
@@ -82,7 +86,7 @@ void GuardianMachine::begin_round() {
   has_survivors_.reset();
   if (awaits_survivors()) {
     add(Kind::read_clock);  // The search counts as busy time.
-    add(Kind::read_survivors);
+    add(search_step());
   }
   add(Kind::read_requests);
   read_lease();
@@ -155,9 +159,10 @@ void GuardianMachine::decide() {
   forward_signals();
   warn_if_degraded();
   enforce_time_limit();
+  stop_workers();
   add(Kind::reap_hooks);
   if (program_.has_ended) {
-    add(Kind::read_survivors);
+    add(search_step());
   }
   add(Kind::read_clock);
   phase_ = &GuardianMachine::end_round;
@@ -217,6 +222,20 @@ void GuardianMachine::enforce_time_limit() {
   is_over_limit_ = true;
 }
 
+// The workers of a failed program have as long to stop as a program at its time limit.
+void GuardianMachine::stop_workers() {
+  if (!program_.has_ended || is_stopping() || now_.boot < program_.ended_at.boot + kWorkersSettle) {
+    return;
+  }
+  if (!signaled_workers_at_) {
+    signaled_workers_at_ = now_.boot;
+    add(Kind::report_workers);
+    add(Kind::signal_workers, settings_.stop_signal);
+  } else if (now_.boot >= *signaled_workers_at_ + (ladder_.kill_at - ladder_.signal_at)) {
+    add(Kind::signal_workers, kSigkill);
+  }
+}
+
 void GuardianMachine::end_round() {
   phase_ = &GuardianMachine::begin_round;
   if (has_survivors_ == false) {
@@ -254,10 +273,11 @@ Nanoseconds GuardianMachine::time_to_wait() const {
     span = std::min(span, *watchdog_interval_ / kFeedsPerInterval);
     span = last.count() > 0 ? std::min(span, last) : span;
   }
-  if (settings_.time_limit && !is_stopping()) {
+  const bool polls = is_stopping() || program_.has_ended;
+  if (settings_.time_limit && !polls) {
     span = std::clamp(*settings_.time_limit - running_time(), Nanoseconds(1), span);
   }
-  if (!is_stopping()) {
+  if (!polls) {
     return span;
   }
   // A long rest after SIGKILL would make a program that stopped in time appear to be late.
@@ -328,9 +348,18 @@ bool GuardianMachine::exited_after_lease() const {
          lease_age_at_exit() >= settings_.terms.lease;
 }
 
-// A program that exits by itself under the lock may leave daemons behind.
+bool GuardianMachine::has_failed() const {
+  return !program_.was_overdue && (program_.status != Termination{} || result_.was_interrupted());
+}
+
+// A program that succeeds under the lock may leave any process behind.
 bool GuardianMachine::awaits_survivors() const {
-  return program_.has_ended && (is_stopping() || exited_after_lease());
+  return program_.has_ended && (is_stopping() || exited_after_lease() || has_failed());
+}
+
+// A program that fails by itself under the lock may leave daemons behind.
+GuardianStep::Kind GuardianMachine::search_step() const {
+  return is_stopping() || exited_after_lease() ? Kind::read_survivors : Kind::read_workers;
 }
 
 }  // namespace dexlock

@@ -1,5 +1,7 @@
 // Decides when `run` starts, signals and kills one program, and how that program has ended.
 //
+// A worker is a process of the program that has no session of its own. A daemon has one.
+//
 // The driver calls next() and carries out the step. Reading a clock is a step too, because the
 // order of the readings is what makes a decision safe. See docs/internals/guardian.md.
 //
@@ -51,6 +53,7 @@ struct GuardianStep {
     read_program,    // on_program()
     read_signals,    // on_signal() for each pending signal
     read_survivors,  // on_survivors()
+    read_workers,    // on_survivors(), but daemons do not count
     reap_hooks,      // on_wanted_hook_ended(), if it has
     arm_watchdog,    // on_watchdog_armed() or on_start_failed()
     start,           // on_start_refused() or on_start_failed(), unless it succeeds
@@ -59,6 +62,7 @@ struct GuardianStep {
     feed_watchdog,
     signal_all,
     signal_command,
+    signal_workers,
     continue_all,
     continue_sentinel,
     suspend_self,
@@ -69,6 +73,7 @@ struct GuardianStep {
     report_overdue,
     report_late_exit,
     report_dead_sentinel,
+    report_workers,
     wait,   // Wait until the boot clock shows `until`, or until there is something new to read.
     finish  // result() is final.
   };
@@ -120,6 +125,7 @@ class GuardianMachine {
   void enforce_lease();
   void forward_signals();
   void enforce_time_limit();
+  void stop_workers();
   void warn_if_degraded();
   void finish();
   void add(Kind kind, int signal = 0) { steps_.push_back({.kind = kind, .signal = signal}); }
@@ -131,7 +137,9 @@ class GuardianMachine {
   [[nodiscard]] bool may_feed_watchdog() const;
   [[nodiscard]] bool is_stopping() const;
   [[nodiscard]] bool exited_after_lease() const;
+  [[nodiscard]] bool has_failed() const;
   [[nodiscard]] bool awaits_survivors() const;
+  [[nodiscard]] Kind search_step() const;
   [[nodiscard]] Nanoseconds time_to_wait() const;
 
   GuardianSettings settings_;
@@ -162,6 +170,7 @@ class GuardianMachine {
   bool is_replaced_ = false;
   bool is_over_limit_ = false;  // This also applies to a program that is being replaced.
   bool has_signaled_all_ = false;
+  std::optional<Nanoseconds> signaled_workers_at_;
   bool is_degraded_ = false;
   bool has_new_request_ = false;
   bool wanted_hook_runs_ = false;

@@ -106,11 +106,7 @@ bool HoldingMachine::has_succeeded() const {
   return status_ == Termination{} && !was_interrupted();
 }
 
-// A command that was asked to terminate may exit with 0 before its work is complete. SIGHUP is
-// different: a command that survives it has treated it as a request to reload.
-bool HoldingMachine::was_interrupted() const {
-  return last_.received_signal && *last_.received_signal != kSighup;
-}
+bool HoldingMachine::was_interrupted() const { return last_.was_interrupted(); }
 
 bool HoldingMachine::has_lost_lock() const {
   return last_.fate == Fate::too_late || last_.fate == Fate::lost || last_.fate == Fate::lost_late;

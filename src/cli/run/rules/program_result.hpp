@@ -51,6 +51,12 @@ struct ProgramResult {
   std::optional<int> received_signal{};  // This is a signal that asked `run` itself to terminate.
   std::string replaced_by{};
   bool was_revoked = false;  // The servers ended the lease before this machine's clocks did.
+
+  // A command that was asked to terminate may exit with 0 before its work is complete. SIGHUP is
+  // different: a command that survives it has treated it as a request to reload.
+  [[nodiscard]] bool was_interrupted() const {
+    return received_signal && *received_signal != kSighup;
+  }
 };
 
 }  // namespace dexlock
