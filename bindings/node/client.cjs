@@ -38,7 +38,7 @@ class Client {
    * @param {LockOptions} [options]
    */
   lock(name, options) {
-    return Lock.acquire(this.#useAgent, name, options);
+    return Lock.acquire(this.#useAgent, name, options, false);
   }
 
   /**
@@ -58,7 +58,7 @@ class Client {
     /** @type {Lock} */
     let held;
     try {
-      held = await this.lock(name, options);
+      held = await Lock.acquire(this.#useAgent, name, options, true);
     } catch (error) {
       if (error instanceof AlreadyDone) {
         return undefined;
@@ -68,7 +68,8 @@ class Client {
     let result;
     try {
       const isJob = options?.once != null || options?.recordOutcome;
-      result = await (isJob ? runJob(() => work(held), () => held.done()) : work(held));
+      const block = () => Lock.runBlock(held, work);
+      result = await (isJob ? runJob(block, () => held.done()) : block());
       held.done();
     } catch (error) {
       await held.release().catch(() => {}); // the first error says more

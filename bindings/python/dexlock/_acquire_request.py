@@ -7,19 +7,21 @@ from typing import Any, Dict, Optional, Tuple
 
 from ._agent import encode_keys
 
-# These can change between two calls: the wait in milliseconds, the reservation key and the path of the script.
-CallOptions = Tuple[Optional[int], Optional[str], str]
+# These can change between two calls: the wait in milliseconds, the reservation key, the path of the script, and the
+# tokens of the enclosing holds.
+CallOptions = Tuple[Optional[int], Optional[str], str, Optional[str]]
 
 
 class AcquireRequest:
 
     def __init__(self, lock_options: Dict[str, Any], call_options: CallOptions) -> None:
-        self.call_options = wait_ms, reservation_key, path = call_options
+        self.call_options = wait_ms, reservation_key, path, inside = call_options
         script = os.path.basename(path)
         keys: Dict[str, Any] = {
             **lock_options,
             "reservation_key": reservation_key,
             "wait_ms": wait_ms,
+            "inside": inside,
             "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
         }
         self.is_once = keys["once"] is not None

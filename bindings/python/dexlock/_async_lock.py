@@ -231,7 +231,7 @@ class AsyncLock(LockBase):
 
         hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set,
                                  lambda why: call_soon(loop, on_loss, why), self._on_wait)
-        hold.begin(self._request(wait))
+        hold.begin(self._request(wait, claim.owner, blocks_thread=False))
         await wait_for_async(settled, hold.agent, wait)
         hold.granted()
         if self._decorator is not None:

@@ -198,7 +198,7 @@ class Lock(LockBase):
         if self._lost.is_set():
             call_shielded(self._lost.clear)
         hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set, self._tell_lost, self._on_wait)
-        hold.begin(self._request(wait))
+        hold.begin(self._request(wait, claim.owner, blocks_thread=True))
         hold.wait(settled, wait)
         hold.granted()
         if self._decorator is not None and not hold.loss and self._decorator._lost.is_set():

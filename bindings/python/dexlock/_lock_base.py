@@ -18,7 +18,7 @@ from ._connection import Connected
 from ._errors import Busy, Deadlock, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Predecessor, Wanted
-from ._owners import Owner, is_any_held, is_held_by_waiter
+from ._owners import Owner, holds_of_waiter, is_any_held, note_shared, shared_holds_here
 from ._settings import OMITTED
 from ._turns import Turns
 
@@ -226,6 +226,8 @@ class LockBase(Connected):
 
     def _note_acquired(self, claim: Claim, hold: Hold) -> None:
         hold.is_in_use = claim.is_held = True
+        if self._keys["shared"]:
+            note_shared(hold)
         if self._decorator is not None:
             claim.on_release = functools.partial(self._decorator._calls.pop, self, None)
             self._decorator._calls[self] = None
@@ -285,10 +287,23 @@ class LockBase(Connected):
             return True
         if not self._is_exclusive() or not is_any_held():
             return False
-        keys = self._keys
-        held = [is_held_by_waiter((self._connection.settings, name), caller, blocks_thread)
-                for name in [keys["name"], *keys["also"], *keys["any"]] if name is not None]
-        return all(held) if keys["any"] else any(held)
+        held = self._holds_of(caller, blocks_thread)
+        return all(held) if self._keys["any"] else any(held)
+
+    def _holds_of(self, caller: Owner, blocks_thread: bool) -> List[List[Any]]:
+        """Returns the caller's holds of each requested lock."""
+        return [holds_of_waiter((self._connection.settings, name), caller, blocks_thread) for name in self._names()]
+
+    def _names(self) -> List[str]:
+        return [name for name in [self._keys["name"], *self._keys["also"], *self._keys["any"]] if name is not None]
+
+    def _enclosing_tokens(self, caller: Owner, blocks_thread: bool) -> Optional[str]:
+        """Names the holds that a shared request is nested in, so that it passes a writer that waits for them."""
+        if not self._keys["shared"] or not is_any_held():
+            return None
+        holds: List[Any] = sum(self._holds_of(caller, blocks_thread), shared_holds_here())
+        tokens = {(name, hold.tokens[name]) for name in self._names() for hold in holds if name in hold.tokens}
+        return " ".join(["%s=%d" % pair for pair in tokens]) or None
 
     @staticmethod
     def _rest_of(wait: Optional[float], began: float) -> Optional[float]:
@@ -303,9 +318,10 @@ class LockBase(Connected):
         if self._last_request is None:
             _arguments.check_types(self._keys)
 
-    def _request(self, wait: Optional[float]) -> AcquireRequest:
+    def _request(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> AcquireRequest:
         options = (None if wait is None else round(wait * 1000),
-                   _arguments.key_or_default(self._keys.get("reservation_key")), sys.argv[0] if sys.argv else "")
+                   _arguments.key_or_default(self._keys.get("reservation_key")), sys.argv[0] if sys.argv else "",
+                   self._enclosing_tokens(caller, blocks_thread))
         if self._last_request is None or self._last_request.call_options != options:
             self._last_request = AcquireRequest(self._keys, options)
         return self._last_request

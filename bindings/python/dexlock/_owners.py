@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextvars
 import functools
 import os
 import sys
 import weakref
 from types import FrameType
-from typing import Dict, Iterable, NamedTuple, Optional, Tuple
+from typing import Dict, Iterable, List, NamedTuple, Optional, Tuple
 
 from ._anyio import current_series
 from ._green import current_thread
@@ -63,6 +64,11 @@ class Holders:
 _by_name: Dict[FullName, weakref.ref[Holders]] = {}
 # An entry of _by_name exists for as long as one of these lists refers to it.
 _by_hold: Dict[object, Iterable[Holders]] = {}
+# This limits the cost of each request in a context that holds thousands of shared locks.
+SHARED_HERE_MAX = 64
+# These shared holds were acquired in this context. Tasks and asyncio.to_thread() inherit them.
+_shared_here: contextvars.ContextVar[Tuple[weakref.ref[object], ...]] = contextvars.ContextVar(
+    "dexlock shared holds", default=())
 
 
 def _holders_of(name: FullName) -> Holders:
@@ -88,9 +94,18 @@ def is_any_held() -> bool:
     return bool(_by_hold)
 
 
-def is_held_by_waiter(name: FullName, waiter: Owner, blocks_thread: bool) -> bool:
-    """Returns True if the lock cannot be released while `waiter` waits."""
+def note_shared(hold: object) -> None:
+    outer = [other for other in _shared_here.get() if other() in _by_hold]
+    _shared_here.set((*outer[-SHARED_HERE_MAX:], weakref.ref(hold)))
+
+
+def shared_holds_here() -> List[object]:
+    return [hold for hold in [reference() for reference in _shared_here.get()] if hold in _by_hold]
+
+
+def holds_of_waiter(name: FullName, waiter: Owner, blocks_thread: bool) -> List[object]:
+    """Returns the holds of this lock that cannot be released while `waiter` waits."""
     reference = _by_name.get(name)
     holders = None if reference is None else reference()
-    return holders is not None and any([
-        owner.is_blocked_by(waiter, blocks_thread) for owner in holders.owners.copy().values()])
+    owners = {} if holders is None else holders.owners.copy()
+    return [hold for hold, owner in owners.items() if owner.is_blocked_by(waiter, blocks_thread)]

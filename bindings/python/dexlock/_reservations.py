@@ -14,7 +14,7 @@ from ._connection import Connected, Connection
 from ._errors import Deadlock, Error, OutcomeUnknown
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
-from ._owners import current_owner, is_held_by_waiter
+from ._owners import current_owner, holds_of_waiter
 
 OnWait = Optional[Callable[[str], object]]
 
@@ -112,7 +112,7 @@ class _Change:
         if wait is None and not keys["shared"] and "of" not in keys:
             caller = current_owner()
             self._waits_for_itself = all([
-                is_held_by_waiter((self.agent.settings, name), caller, blocks_thread)
+                holds_of_waiter((self.agent.settings, name), caller, blocks_thread)
                 for name in [keys["name"], *keys["any"]]])
         self.send("reserve", wait_ms=None if wait is None else round(wait * 1000), **keys)
 

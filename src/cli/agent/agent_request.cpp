@@ -168,6 +168,7 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   lease.stop_timeout = keys.time("stop_timeout_ms").value_or(lease.stop_timeout);
   lease.sharing = sharing_in(keys);
   request.reports_exit = keys.flag("reports_exit");
+  request.inside = keys.text("inside").value_or("");
   lease.fifo = keys.flag("fifo");
   lease.fences = keys.flag("fences");
   lease.command = keys.text("command").value_or("");

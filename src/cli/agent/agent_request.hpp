@@ -28,6 +28,7 @@ struct AcquireRequest {
   std::vector<std::string> also;
   std::vector<std::string> any;  // or one of these; lease.name is among them
   bool reports_exit = false;     // The program will send `exiting` before a normal exit.
+  std::string inside{};          // The caller has these holds, in the form of DEXLOCK_TOKENS.
 };
 struct AbandonRequest {
   AgentId lock;

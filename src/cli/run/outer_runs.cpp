@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <string_view>
-#include <system_error>
+
+#include "client/api/enclosing_holds.hpp"
 
 namespace dexlock {
 namespace {
@@ -26,31 +26,14 @@ std::string_view held_around() {
   return held.starts_with(place()) ? held.substr(place().size()) : "";
 }
 
-// Returns NAME=TOKEN for the locks of all enclosing runs, the innermost first.
-std::string enclosing_tokens() {
-  std::string tokens;
-  for (const char* variable : {"DEXLOCK_TOKENS", "DEXLOCK_OUTER_TOKENS"}) {
-    if (const char* value = std::getenv(variable); value != nullptr && *value != '\0') {
-      tokens += (tokens.empty() ? "" : " ") + std::string(value);
-    }
-  }
-  return tokens;
-}
-
 }  // namespace
 
-std::string outer_tokens_setting() { return "DEXLOCK_OUTER_TOKENS=" + enclosing_tokens(); }
+std::string outer_tokens_setting() { return "DEXLOCK_OUTER_TOKENS=" + tokens_of_enclosing_runs(); }
 
 std::optional<std::uint64_t> enclosing_token(const std::string& name) {
-  const std::string tokens = ' ' + enclosing_tokens();
-  const auto at = tokens.find(' ' + name + '=');
-  if (at == std::string::npos) {
-    return std::nullopt;
-  }
-  std::uint64_t token = 0;
-  const auto read =
-      std::from_chars(tokens.data() + at + name.size() + 2, tokens.data() + tokens.size(), token);
-  return read.ec == std::errc() ? std::optional(token) : std::nullopt;
+  const NamedTokens tokens = parse_named_tokens(tokens_of_enclosing_runs());
+  const auto found = std::ranges::find(tokens, name, &NamedTokens::value_type::first);
+  return found != tokens.end() ? std::optional(found->second) : std::nullopt;
 }
 
 bool is_held_by_outer_run(const std::string& name) {
@@ -69,9 +52,8 @@ bool waits_for_outer_run(const Waiting& waiting, const Sharing& sharing) {
   if (sharing.mode == Sharing::Mode::exclusive) {
     return std::ranges::any_of(waiting.holders, is_outer);
   }
-  // What others have, or wait for, may be all that is missing.
-  return waiting.before == 0 && !waiting.holders.empty() &&
-         std::ranges::all_of(waiting.holders, is_outer);
+  // Another holder's permits may be all that is missing. A nested request passes the waiters.
+  return !waiting.holders.empty() && std::ranges::all_of(waiting.holders, is_outer);
 }
 
 }  // namespace dexlock

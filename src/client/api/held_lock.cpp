@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/enclosing_holds.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/api/loss_descriptor.hpp"
 #include "client/ops/lease_keeper.hpp"
@@ -28,6 +29,9 @@ class HeldLock final : public AsyncLease {
     Engine& engine = engine_->engine();
     auto prepared = preparation ? std::move(*preparation)
                                 : prepare_lease(engine, *source.context, options, job.once);
+    if (!preparation && !exclusive_) {
+      prepared.enclosing = enclosing_holds(name_);
+    }
     keeper_ = std::make_shared<LeaseKeeper>(engine, source.context, std::move(prepared),
                                             std::move(options), std::move(job));
     facts_ = keeper_->facts();
@@ -228,7 +232,9 @@ std::shared_ptr<PreparedLocks> LeaseSource::prepare_locks(
   auto known = std::make_shared<PreparedLocks>();
   for (const std::string& name : names) {
     if (const auto admitted = context->client.admit(name); admitted) {
-      known->emplace(name, prepare_lease(engine->engine(), *context, {.name = name}));
+      auto prepared = prepare_lease(engine->engine(), *context, {.name = name});
+      prepared.enclosing = enclosing_holds(name);
+      known->emplace(name, std::move(prepared));
     } else {
       known->emplace(name, std::unexpected(admitted.error()));
     }

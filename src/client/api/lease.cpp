@@ -12,6 +12,7 @@
 #include "base/invariant.hpp"
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
+#include "client/api/enclosing_holds.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/api/unfinished_engines.hpp"
@@ -90,6 +91,15 @@ std::vector<std::string> with_name(std::vector<std::string> names, const std::st
   return names;
 }
 
+// The thread's later requests for the same shared locks count as nested in this lease.
+LeaseResult held_by_this_thread(Result<LeasePointer> lease, Sharing::Mode mode) {
+  if (lease && mode == Sharing::Mode::shared) {
+    const auto tokens = (*lease)->tokens();
+    (*lease)->attach(std::make_shared<ThreadHolds>(NamedTokens(tokens.begin(), tokens.end())));
+  }
+  return lease;
+}
+
 }  // namespace
 
 LeaseResult Client::try_acquire(LeaseOptions options, JobOptions job) const {
@@ -99,7 +109,8 @@ LeaseResult Client::try_acquire(LeaseOptions options, JobOptions job) const {
 
 LeaseResult Client::acquire(LeaseOptions options, JobOptions job, std::stop_token stop) const {
   TRY_ASSIGN(const auto source, source_for_one(options, job, *this));
-  return source.acquire(std::move(options), std::move(job), stop);
+  const Sharing::Mode mode = options.sharing.mode;
+  return held_by_this_thread(source.acquire(std::move(options), std::move(job), stop), mode);
 }
 
 LeaseResult Client::acquire_all(LeaseOptions options, const std::vector<std::string>& also,
@@ -109,17 +120,21 @@ LeaseResult Client::acquire_all(LeaseOptions options, const std::vector<std::str
   }
   const auto names = with_name(also, options.name);
   TRY_ASSIGN(const auto source, source_for_all(options, names, *this));
-  return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
+  const Sharing::Mode mode = options.sharing.mode;
+  const auto start = [&](auto done) {
     source.start_acquire_all(std::move(options), names, stop, std::move(done));
-  });
+  };
+  return held_by_this_thread(wait_outside_callback<LeasePointer>(*source.engine, start), mode);
 }
 
 LeaseResult Client::acquire_any(LeaseOptions options, const std::vector<std::string>& names,
                                 std::stop_token stop) const {
   TRY_ASSIGN(const auto source, source_for_any(options, names, *this));
-  return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
+  const Sharing::Mode mode = options.sharing.mode;
+  const auto start = [&](auto done) {
     source.start_acquire_any(std::move(options), names, stop, std::move(done));
-  });
+  };
+  return held_by_this_thread(wait_outside_callback<LeasePointer>(*source.engine, start), mode);
 }
 
 void Client::async_acquire(LeaseOptions options, Executor executor, Lease::Acquired done,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "client/engine/semaphore_room.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/paxos/choose.hpp"
 
@@ -36,9 +37,10 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
   setup.seed = cluster.runtime().random_number();
   setup.drift_ppm = setup.terms.drift_ppm = cluster.runtime().drift_ppm();
   setup.fast_ballots = cluster.config().fast_ballots;
+  setup.holders_max = std::min(setup.holders_max, holders_max_of(cluster.config()));
+  setup.who = who_within_share(std::move(setup.who), setup.claim, setup.terms);
   for (const ServerEntry& entry : cluster.config().servers) {
     const Capabilities& server = entry.capabilities;
-    setup.holders_max = std::min(setup.holders_max, server.holders_max.value_or(kHoldersMax));
     setup.terms.claim = std::max(setup.terms.claim, std::min(setup.terms.lease, server.min_claim));
   }
   if (cluster.servers().lacks_queue()) {

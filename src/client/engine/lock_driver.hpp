@@ -47,6 +47,7 @@ class LockDriver final : private GroupFollower {
   void resume(const Saved& saved) { session_.resume(saved); }
   void acquire(Patience patience);
   [[nodiscard]] bool request_last_try();
+  void ignore_waiters() { carry_out(session_.ignore_waiters(input_time())); }
   void renew() { carry_out(session_.renew(input_time())); }
   void store(std::string text) { carry_out(session_.store(std::move(text), input_time())); }
   void mark_fenced(FencingToken departed) {

@@ -20,6 +20,7 @@ namespace {
 // limit, because a fence hook needs its whole name.
 constexpr std::size_t kNameBytesMax = 32;
 constexpr std::size_t kPasswordEntryBytes = 16 * 1024;
+constexpr std::string_view kBeforePid = " pid ";
 
 // Whether a new character begins at `text[at]`: not in the middle of a UTF-8 sequence.
 bool begins_character(std::string_view text, std::size_t at) {
@@ -77,15 +78,24 @@ std::string with_command(std::string who, std::string_view command) {
   return who;
 }
 
+std::string shortened_who(std::string who, std::size_t bytes_max) {
+  std::size_t size = cut(who, bytes_max).size();
+  if (const auto pid = who.find(kBeforePid);
+      size < who.size() && pid < size && size < who.find(' ', pid + kBeforePid.size())) {
+    size = pid;
+  }
+  who.resize(size);
+  return who;
+}
+
 std::optional<WhoParts> parse_who(std::string_view who) {
-  constexpr std::string_view kPid = " pid ";
-  const auto end = who.find(kPid);
+  const auto end = who.find(kBeforePid);
   const auto at = who.rfind('@', end);  // A user name may contain an @, but a host name cannot.
   if (end == std::string_view::npos || at == std::string_view::npos) {
     return std::nullopt;
   }
   WhoParts parts{std::string(who.substr(0, at)), std::string(who.substr(at + 1, end - at - 1))};
-  const std::string_view rest = who.substr(end + kPid.size());
+  const std::string_view rest = who.substr(end + kBeforePid.size());
   std::from_chars(rest.data(), rest.data() + rest.size(), parts.pid);
   parts.command = rest.contains(' ') ? rest.substr(rest.find(' ') + 1) : "";
   return parts;

@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@ struct WhoParts {
 std::string who_text(const WhoParts& parts);
 // The same from the text of parts without a command.
 [[nodiscard]] std::string with_command(std::string who, std::string_view command);
+// Cuts the text so that its escaped form has at most `bytes_max` bytes. It leaves no partial pid.
+[[nodiscard]] std::string shortened_who(std::string who, std::size_t bytes_max);
 
 // Returns nothing unless the text has a complete user and host. The command may be truncated.
 [[nodiscard]] std::optional<WhoParts> parse_who(std::string_view who);

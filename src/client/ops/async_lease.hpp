@@ -34,6 +34,8 @@ class AsyncLease : public Lease {
   [[nodiscard]] virtual bool runs_other_command() const { return false; }
   virtual void note_job_done() {}  // The release then records the job as done.
   virtual void note_outcome(const JobOutcome& outcome) = 0;
+  // Destroys `object` together with the lease. A later call replaces it.
+  void attach(std::shared_ptr<void> object) { attached_ = std::move(object); }
 
   Result<void> release(std::chrono::milliseconds limit) override {
     return wait([&](auto done) { start_release(limit, std::move(done)); });
@@ -58,6 +60,9 @@ class AsyncLease : public Lease {
   }
 
   const std::shared_ptr<EngineHandle> engine_;
+
+ private:
+  std::shared_ptr<void> attached_;
 };
 
 // Returns null if `lease` is a program's own subclass of Lease. Only this function tests the type.

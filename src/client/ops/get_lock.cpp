@@ -6,6 +6,7 @@
 
 #include "base/try.hpp"
 #include "client/config/data_loss_advice.hpp"
+#include "client/engine/semaphore_room.hpp"
 #include "client/ops/assumed_delay.hpp"
 #include "client/ops/get_lock_acquisition.hpp"
 #include "client/ops/get_lock_renewal.hpp"
@@ -160,6 +161,11 @@ class GetLock final : public LockOperation {
       return;
     }
     const Claim claim = claim_of(lock.saved.client, options.sharing);
+    if (const auto fits = check_holder_room(cluster(), claim, options.timeout);
+        !fits && !renewal_) {
+      fail_step(fits.error());
+      return;
+    }
     const Terms terms{options.timeout, options.stop_timeout,
                       claim_lease(options.timeout, options.step), kDriftPpm};
     LockDriver& started =

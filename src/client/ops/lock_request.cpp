@@ -47,12 +47,25 @@ LockRequest make_lock_request(Engine& engine, const LeaseContext& context,
                 .command = context.command},
       .seen = std::move(preparation.seen)};
   auto facts = std::make_shared<LeaseFacts>(engine.runtime(), options.on_lost);
+  if (options.sharing.mode == Sharing::Mode::exclusive) {
+    preparation.enclosing.clear();
+  }
   return {engine,
           std::move(options),
           std::move(job),
           std::move(prepared),
           preparation.has_saved_state,
-          std::move(facts)};
+          std::move(facts),
+          nullptr,
+          {},
+          std::move(preparation.enclosing)};
+}
+
+bool LockRequest::is_nested_in(const Record& record) const {
+  const auto is_holder = [&](std::uint64_t token) {
+    return record.find(FencingToken{token}) != nullptr;
+  };
+  return std::ranges::any_of(enclosing, is_holder) && compatible(record, prepared.setup.claim);
 }
 
 // Servers that have left a renewal unanswered have already used part of their time.

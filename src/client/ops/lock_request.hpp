@@ -5,10 +5,12 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/engine/engine.hpp"
 #include "client/engine/lock_driver.hpp"
@@ -35,7 +37,8 @@ struct LeasePreparation {
   ClientId client;
   std::string seen_file;  // The name under which this host saves what it has seen of the lock.
   std::optional<SeenLock> seen;
-  bool has_saved_state = false;  // Otherwise `seen` is empty, or comes from this call.
+  bool has_saved_state = false;            // Otherwise `seen` is empty, or comes from this call.
+  std::vector<std::uint64_t> enclosing{};  // See enclosing_holds().
 };
 
 // Also marks the holder on this host if `options` say where its work runs.
@@ -67,6 +70,8 @@ struct LockRequest {
   std::shared_ptr<LeaseFacts> facts;     // It exists in every phase except `closed`.
   std::unique_ptr<LockDriver> driver{};  // It exists in the phases that has_driver() lists.
   std::weak_ptr<void> keeper{};          // A posted task uses this to keep all the parts alive.
+  // The caller may hold the lock already, with one of these tokens.
+  std::vector<std::uint64_t> enclosing{};
   RequestPhase phase = starting;
   Runtime& runtime = engine.runtime();
   Cluster& cluster = engine.cluster();
@@ -81,6 +86,8 @@ struct LockRequest {
   [[nodiscard]] bool has_driver() const {
     return phase == acquiring || phase == holding || phase == withdrawing || phase == releasing;
   }
+  // Returns true if the caller is among the holders of `record`, and can join them once more.
+  [[nodiscard]] bool is_nested_in(const Record& record) const;
   // Returns the deadline for a write or a release that starts now.
   [[nodiscard]] OperationDeadline deadline_for(TimeLimit limit) const;
 

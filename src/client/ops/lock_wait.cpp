@@ -6,6 +6,7 @@
 
 #include "client/config/data_loss_advice.hpp"
 #include "client/engine/quorum_status.hpp"
+#include "client/engine/semaphore_room.hpp"
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
 #include "os/duration_text.hpp"
@@ -83,6 +84,14 @@ bool LockWait::refuses_fifo() {
           "first-come, first-served order requires lock servers that keep a queue, such as "
           "native servers, local directories, or SSH hosts that have dex-lock installed"});
   return true;
+}
+
+bool LockWait::refuses_semaphore() {
+  const auto fits = check_holder_room(cluster_, request_.prepared.setup.claim, options_.timeout);
+  if (!fits) {
+    refuse(fits.error());
+  }
+  return !fits;
 }
 
 bool LockWait::refuses_servers() {

@@ -27,6 +27,8 @@ class LockWait {
   // waiter whose credentials have worked tolerates those errors for a while.
   [[nodiscard]] bool refuses_fifo();
   [[nodiscard]] bool refuses_servers();
+  // This does the same for a semaphore that has more permits than its holders could take.
+  [[nodiscard]] bool refuses_semaphore();
   // Passes `refusal` to `done`. With `strict_busy`, a failed test write may make it an outage.
   void verify_refusal(Error refusal, Completion<void> done);
 

@@ -10,6 +10,7 @@
 
 #include "base/message_lines.hpp"
 #include "client/engine/lock_driver.hpp"
+#include "client/engine/semaphore_room.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/pool_read.hpp"
 #include "client/ops/record_description.hpp"
@@ -220,6 +221,10 @@ class Reserve final : public AsyncOperation {
   }
 
   void acquire() {
+    if (const auto fits = check_reservation_room(wanted_now()); !fits) {
+      finish(std::unexpected(fits.error()));
+      return;
+    }
     asking_ = {};
     on_stop_.emplace(request_.stop, [asking = asking_]() mutable { asking.request_stop(); });
     SeveralLocks pool = locks(asking_.get_token());

@@ -36,6 +36,12 @@ std::optional<Post> Contender::disable_queue() {
   return std::exchange(setup_.queues, false) ? place_.disable() : std::nullopt;
 }
 
+std::optional<Post> Contender::ignore_waiters() {
+  setup_.queues = setup_.takes_turns = false;
+  place_.stop_taking_turns();
+  return place_.disable();
+}
+
 std::optional<Post> Contender::follow(std::size_t servers, Epoch epoch, Instant now) {
   INVARIANT(epoch >= setup_.epoch);
   setup_.servers = servers;

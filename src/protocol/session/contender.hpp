@@ -36,6 +36,7 @@ class Contender {
   void set_holders_max(std::size_t limit) { setup_.holders_max = limit; }
   // Returns the removal of this client's ticket, if it has one that it no longer needs.
   [[nodiscard]] std::optional<Post> disable_queue();
+  [[nodiscard]] std::optional<Post> ignore_waiters();
   // Returns this client's ticket for the new servers, if it has one.
   [[nodiscard]] std::optional<Post> follow(std::size_t servers, Epoch epoch, Instant now);
 

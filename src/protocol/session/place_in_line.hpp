@@ -68,6 +68,7 @@ class PlaceInLine {
                                                     Instant now);
   // The servers keep no queue after all. Returns the removal of the ticket, if it is now useless.
   [[nodiscard]] std::optional<Post> disable();
+  void stop_taking_turns() { takes_turns_ = false; }
   // A waiter looks at least as often as its ticket has to be renewed.
   [[nodiscard]] Nanoseconds longest_pause(Nanoseconds poll_max) const;
   // Before that refresh left; nothing if a lease that counts from it would be over.

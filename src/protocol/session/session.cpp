@@ -341,6 +341,13 @@ SessionOutput Session::disable_queue() {
   return std::move(step.output);
 }
 
+SessionOutput Session::ignore_waiters(Instant now) {
+  SessionStep step{now};
+  phases::send_removal(step, attempts_, contender_.ignore_waiters());
+  attempts_.shorten_pause({}, now);
+  return std::move(step.output);
+}
+
 void Session::begin_attempt(SessionStep& step) {
   carry_out(
       step,

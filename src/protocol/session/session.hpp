@@ -113,6 +113,8 @@ class Session {
   [[nodiscard]] SessionOutput follow(std::size_t servers, Epoch epoch, Instant now);
   // One of the servers keeps no queue. Call this before any reply of that server is passed on.
   [[nodiscard]] SessionOutput disable_queue();
+  // From now on, the session acts as if it had neither `queues` nor `takes_turns`.
+  [[nodiscard]] SessionOutput ignore_waiters(Instant now);
 
   [[nodiscard]] bool holds(Instant now) const {
     return holding() != nullptr && holding()->deadline().holds(now);

@@ -218,13 +218,13 @@ TEST_F(Renewed, AFastClockTakesOnlyThePermitOfTheDeadRunner) {
               testing::ElementsAre(testing::Field(&Reservation::key, "alive")));
 }
 
-TEST_F(Renewed, DeadRunnersDoNotFillTheRecordOfALargeSemaphore) {
-  const Sharing permit{Sharing::Mode::permits, 1, 100};
+TEST_F(Renewed, DeadRunnersDoNotFillTheRecordOfASharedLock) {
+  const Sharing shared{Sharing::Mode::shared};
   for (std::size_t dead = 0; dead < kReservationsMax; ++dead) {
-    renew(std::to_string(dead), {}, permit);
+    renew(std::to_string(dead), {}, shared);
   }
   advance(2min);
-  EXPECT_TRUE(finish(start_reserve({.key = "next", .sharing = permit}), 125s).has_succeeded());
+  EXPECT_TRUE(finish(start_reserve({.key = "next", .sharing = shared}), 125s).has_succeeded());
 }
 
 TEST_F(Renewed, AFixedExtensionOutlastsTheRenewals) {

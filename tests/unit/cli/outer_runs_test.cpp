@@ -34,7 +34,7 @@ TEST_F(OuterRuns, WhoeverWantsItAloneWaitsForAllHolders) {
 TEST_F(OuterRuns, APermitMayComeFromSomebodyElse) {
   const Sharing permit{.mode = Sharing::Mode::permits, .permits = 1, .of = 2};
   EXPECT_FALSE(waits_for_outer_run({.name = "x", .holders = {4, 5}}, permit));
-  EXPECT_FALSE(waits_for_outer_run({.before = 1, .name = "x", .holders = {5}}, permit));
+  EXPECT_TRUE(waits_for_outer_run({.before = 1, .name = "x", .holders = {5}}, permit));
   EXPECT_TRUE(waits_for_outer_run({.name = "x", .holders = {5}}, permit));
 }
 
