@@ -7,6 +7,7 @@ const {Agent, TIMER_MAX} = require("./agent.cjs");
 const {DexLockError, Lost, checked} = require("./errors.cjs");
 const {whenExiting} = require("./exit.cjs");
 const {finishExitingJobs} = require("./jobs.cjs");
+const {SharedHold} = require("./nesting.cjs");
 const {readOptions, warn} = require("./options.cjs");
 
 /** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
@@ -47,6 +48,8 @@ class Lock {
   #isJob;
   #jobDone = false;
   #onWanted;
+  /** @type {SharedHold | undefined} */
+  #sharedHold;
   /** @type {(value?: unknown) => void} */
   #handOver = () => {};
   #handedOver = new Promise((resolve) => {
@@ -71,13 +74,21 @@ class Lock {
   /**
    * @param {import("./agent.cjs").UseAgent} useAgent
    * @param {string} name
-   * @param {LockOptions} [options]
+   * @param {LockOptions | undefined} options
+   * @param {boolean} hasBlock The work will run in runBlock().
    */
-  static async acquire(useAgent, name, options) {
+  static async acquire(useAgent, name, options, hasBlock) {
     const {request, signal, job, onWaiting, onWanted} = readOptions(name, options);
     signal?.throwIfAborted();
     whenExiting(Lock.#onExit);
     const lock = new Lock(useAgent(), name, job, onWanted);
+    if (request.shared) {
+      lock.#sharedHold = new SharedHold([name, request.also, request.any].flat());
+      request.inside = lock.#sharedHold.inside || undefined;
+      if (!hasBlock) {
+        lock.#sharedHold.followCaller();
+      }
+    }
     let giveUp = () => {};
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve, reject) => {
@@ -98,6 +109,7 @@ class Lock {
       if (!isRefused && lock.#id !== 0) {
         lock.#agent.cancel(lock.#id);
       }
+      lock.#sharedHold?.end();
       lock.#use.end();
       throw error;
     } finally {
@@ -106,6 +118,15 @@ class Lock {
     Lock.#unreleased.add(lock);
     setImmediate(lock.#handOver); // This runs after the caller has received the lock.
     return lock;
+  }
+
+  /**
+   * @template Result
+   * @param {Lock} lock
+   * @param {(lock: Lock) => Result} work
+   */
+  static runBlock(lock, work) {
+    return lock.#sharedHold ? lock.#sharedHold.around(() => work(lock)) : work(lock);
   }
 
   /** @type {import("./exit.cjs").OnExit} */
@@ -207,6 +228,7 @@ class Lock {
       case "held":
         this.token = event.token;
         this.tokens = event.tokens;
+        Object.assign(this.#sharedHold?.tokens ?? {}, event.tokens);
         this.previous = event.previous && {known: true, ...event.previous};
         this.#deadline = event.deadline_ms;
         settle(event);
@@ -284,6 +306,7 @@ class Lock {
 
   async #release() {
     clearTimeout(this.#timer);
+    this.#sharedHold?.end();
     let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
       const {warning} = await this.#agent.call(this.#releaseRequest(1));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/text/dropped_keys_text.hpp"
+#include "client/api/enclosing_holds.hpp"
 #include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
 #include "os/process/memory_limit.hpp"
@@ -115,6 +116,7 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   }
   const auto done = [this, id](Outcome outcome) { on_acquired(id, std::move(outcome)); };
   const std::stop_token stop = lock.stop.get_token();
+  const ThreadHolds enclosing(parse_named_tokens(request.inside));
   if (!request.any.empty()) {
     async_acquire_any(std::move(lease), request.any, here_, done, stop);
   } else if (!request.also.empty()) {

@@ -85,10 +85,11 @@ bool LeaseKeeper::refers_to_holder() const {
          request_.job.on_wanted || request_.job.on_keys_dropped;
 }
 
-// A request that may be refused or may replace others has to reach the servers immediately.
+// A request that may be refused, or may replace or pass others, has to reach the servers immediately.
 void LeaseKeeper::on_ready() {
   const bool only_waits = !request_.options.try_once && !request_.job.waiting_max &&
-                          !replace_.is_due() && request_.options.reservation_key.empty();
+                          !replace_.is_due() && request_.options.reservation_key.empty() &&
+                          request_.enclosing.empty();
   const auto on_turn = [this] {
     request_.runtime.post([this, self = shared_from_this()] {
       if (request_.is_waiting()) {
@@ -121,7 +122,7 @@ void LeaseKeeper::start_driver() {
   takeover_.emplace(
       request_, wait_, [this] { ask(); }, [this](Error why) { turn_away(std::move(why)); });
   request_.phase = request_.is_given_up() ? RequestPhase::withdrawing : RequestPhase::acquiring;
-  if (request_.is_waiting() && !wait_.refuses_fifo()) {
+  if (request_.is_waiting() && !wait_.refuses_fifo() && !wait_.refuses_semaphore()) {
     ask();
   }
 }
@@ -288,6 +289,10 @@ void LeaseKeeper::on_lost(const Lost& lost) {
 
 void LeaseKeeper::on_busy(const Busy& busy) {
   save_observations(request_.is_waiting() && !request_.options.try_once);
+  if (request_.is_nested_in(busy.record)) {
+    pass_waiters();
+    return;
+  }
   const std::string why = wait_.on_busy(busy, takeover_->waits_for_holder());
   if (takeover_->ends_single_try(busy.record)) {
     wait_.refuse({Errc::held_by_other, why});
@@ -295,6 +300,20 @@ void LeaseKeeper::on_busy(const Busy& busy) {
     replace_.on_busy(busy.record);
     takeover_->on_busy(busy.record, why);
   }
+}
+
+// The waiters ahead may need the caller's outer hold to end, and that hold waits for this request.
+// The request still gets a grant and a lease of its own, so only the order changes.
+void LeaseKeeper::pass_waiters() {
+  request_.enclosing.clear();
+  request_.later([this] {
+    if (request_.is_waiting()) {
+      request_.driver->ignore_waiters();
+      if (!takeover_->waits_for_holder()) {
+        ask();
+      }
+    }
+  });
 }
 
 void LeaseKeeper::on_closed(const Closed& closed) {

@@ -55,6 +55,7 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   void begin_lease();
   void on_lost(const Lost& lost);
   void on_busy(const Busy& busy);
+  void pass_waiters();
   void on_closed(const Closed& closed);
   void on_no_quorum();
   void on_released(const Released& released);
