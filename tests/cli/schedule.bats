@@ -41,13 +41,14 @@ beside_at() { # NAME TIME COMMAND...
 }
 
 @test "the schedule is stored before the command starts, and a change is announced once" {
-  run -0 dex-lock run --schedule @yearly job -- dex-lock check job
+  local job=(job -- dex-lock check job)
+  run -0 dex-lock run --schedule @yearly "${job[@]}"
   [[ $output == 'OK - job: due '*', running;'* ]]
-  run -9 dex-lock run --schedule '0 0 1 jan *' --quiet --done-exit-code 9 job -- true
+  run -9 dex-lock run --schedule '0 0 1 jan *' --quiet --done-exit-code 9 "${job[@]}"
   [ -z "$output" ]
-  run -0 dex-lock run --schedule '0 0 1 1 0' --try job -- true
+  run -0 dex-lock run --schedule '0 0 1 1 0' --try "${job[@]}"
   [[ $output == *"changed from 'CRON_TZ="*" @yearly' to 'CRON_TZ="*" 0 0 1 1 0'"* ]]
-  run -0 dex-lock run --schedule '0 0 1 1 0' --quiet job -- true
+  run -0 dex-lock run --schedule '0 0 1 1 0' --quiet "${job[@]}"
   [ -z "$output" ]
 }
 
@@ -195,7 +196,7 @@ hourly_at() { # TIME COMMAND [OPTION]...
 # bats test_tags=plain
 @test "a terminal always gets the reason for a skip, and the command that it names allows a rerun" {
   local line="dex-lock run --schedule '$WEEKDAYS' --quiet backup -- echo ran"
-  backup_at '01-05 03:07:00'
+  backup_at '01-05 03:07:00' echo ran
   [ -z "$(at_time '01-05 12:00:00' sh -c "$line" 2>&1)" ]
   run -0 at_time '01-05 03:08:00' script -qec "$line" /dev/null
   [[ $output == *'has already succeeded'*'was already done by'* && $output != *scheduler* ]]
@@ -220,21 +221,9 @@ hourly_at() { # TIME COMMAND [OPTION]...
   run -3 at_time '01-05 06:53:00' dex-lock check --all
   [[ $output == *'check the clocks'*'dex-lock once import 2037-01-05T07:00:00Z --reset'* ]]
   hourly_at 07:00 true
-  run -0 hourly_at 08:00 false
+  run -0 hourly_at 08:00 true
   [[ $output == *'recorded as done ahead of time'* ]]
   run -2 at_time '01-05 09:00:30' dex-lock check --all
-}
-
-@test "a different CRON_TZ is always reported, and day fields that Kubernetes reads differently in a pod" {
-  CRON_TZ=Asia/Tokyo TZ=UTC run -0 dex-lock run --schedule @yearly --quiet job -- true
-  [[ $output == *'CRON_TZ is "Asia/Tokyo", but --schedule uses the time zone UTC'* ]]
-  unset KUBERNETES_SERVICE_HOST
-  run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
-  [[ $output == *'Kubernetes and cron combine'* ]]
-  run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
-  [ -z "$output" ]
-  KUBERNETES_SERVICE_HOST=127.0.0.1 run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
-  [[ $output == *'Kubernetes and cron combine'* ]]
 }
 
 @test "a zone that is mounted over a file of the database keeps its own name" {
@@ -349,7 +338,7 @@ hourly_at() { # TIME COMMAND [OPTION]...
 @test "the job's command is that of its latest start that was not skipped" {
   hourly_at 06:00 pwd
   hourly_at 07:00 true
-  hourly_at 07:01 pwd
+  run -125 hourly_at 07:01 pwd
   at_time '01-05 09:10:00' dex-lock run import -- pwd
   run -2 at_time '01-05 09:20:00' dex-lock check import
   at_time '01-05 09:30:00' dex-lock run import -- true
@@ -425,8 +414,9 @@ hourly_at() { # TIME COMMAND [OPTION]...
 
 # bats test_tags=plain
 @test "a long run that a new schedule starts within the old grace period is on time" {
-  backup_at '01-05 03:07:00'
-  beside_at long '01-06 03:37:00' dex-lock run --schedule '37 3 * * *' backup -- sh -c 'touch started; exec sleep 600'
+  local job=(sh -c 'mkdir first || { touch started; exec sleep 600; }')
+  backup_at '01-05 03:07:00' "${job[@]}"
+  beside_at long '01-06 03:37:00' dex-lock run --schedule '37 3 * * *' backup -- "${job[@]}"
   eventually test -e started
   eventually at_time '01-06 05:00:00' dex-lock check backup --warnings
 }

@@ -34,8 +34,8 @@ load ../lib/schedule.bash
   dex-lock once other --schedule @yearly
   run -1 dex-lock run --schedule @yearly backup -- false
   run -2 dex-lock check --all --grace 0
-  dex-lock run --schedule @yearly backup -- true
-  dex-lock run --schedule @yearly backup -- false
+  dex-lock run --schedule @yearly backup -- mkdir only-once
+  dex-lock run --schedule @yearly backup -- mkdir only-once
   dex-lock prune --yes --idle 0
   dex-lock check --all --grace 0
 }
@@ -49,15 +49,29 @@ load ../lib/schedule.bash
   on_new_host dex-lock check report --grace 0
 }
 
+@test "of two commands that start together, one runs and the other is refused" {
+  local name
+  for name in a b; do
+    on_host "$name" beside "$name" dex-lock run --schedule @yearly report -- sh -c "echo $name >>runs"
+    on_host "job-$name" beside "job-$name" dex-lock run --schedule "0 0 1 $((16#$name)) *" job -- sh -c "echo $name >>job-runs"
+  done
+  [[ "$(status_of a)+$(status_of b)" =~ ^(0.125|125.0)$ ]]
+  [[ "$(status_of job-a)+$(status_of job-b)" =~ ^(0.125|125.0)$ ]]
+  [ "$(wc -l <runs) $(wc -l <job-runs)" = '1 1' ]
+  [ "$(cat a.err b.err | grep -c 'another command has succeeded')" -eq 1 ]
+  [ "$(cat job-a.err job-b.err | grep -c 'belongs to a job with another command')" -eq 1 ]
+}
+
 @test "migrate moves a schedule and its finished run in both directions" {
   mkdir other
   echo "dir:$PLACE/other/store" >other/lock_servers
-  dex-lock run --schedule @yearly --grace 2h report -- true
+  dex-lock run --schedule @yearly --grace 2h report -- mkdir only-once
   on_new_host dex-lock migrate --to other report
-  DEXLOCK_CONF=$PLACE/other on_new_host dex-lock run --schedule @yearly --grace 2h report -- false
+  DEXLOCK_CONF=$PLACE/other on_new_host dex-lock run --schedule @yearly --grace 2h report -- mkdir only-once
   on_new_host dex-lock migrate --from other --to conf report
   on_new_host dex-lock show report | grep 'schedule: .*@yearly, grace period 2 h'
-  on_new_host dex-lock run --schedule @yearly --grace 2h report -- false
+  on_new_host dex-lock run --schedule @yearly --grace 2h report -- mkdir only-once
+  run -125 on_new_host dex-lock run --schedule @yearly --grace 2h report -- true
   on_new_host dex-lock check --all
 }
 

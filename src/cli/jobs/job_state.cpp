@@ -28,18 +28,23 @@ JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
   return job;
 }
 
-std::optional<CarriedDue> first_open_due(const Record& record, WallTime now) {
-  const JobFacts facts = job_facts(record);
+std::optional<DueState> recorded_due_state(const Record& record, WallTime now) {
   LockStatus lock;
   if (record.last_run) {
     lock.last_run = *record.last_run;
   }
-  const auto state = job_state(lock, facts, now).due;
-  const auto carried = facts.schedule ? facts.schedule->carried : std::nullopt;
-  if (!state && lock.last_run && !lock.last_run->outcome.succeeded) {
+  return job_state(lock, job_facts(record), now).due;
+}
+
+std::optional<CarriedDue> first_open_due(const Record& record, WallTime now) {
+  const auto state = recorded_due_state(record, now);
+  const auto schedule = stored_schedule(record);
+  const auto carried = schedule ? schedule->carried : std::nullopt;
+  if (!state && record.last_run && !record.last_run->outcome.succeeded) {
     // This host cannot evaluate the schedule, so the failure's start stands in for its due time.
-    const DueTime start = std::chrono::floor<std::chrono::seconds>(lock.last_run->outcome.started);
-    if (!carried || lock.last_run->last_success >= carried->due) {
+    const DueTime start =
+        std::chrono::floor<std::chrono::seconds>(record.last_run->outcome.started);
+    if (!carried || record.last_run->last_success >= carried->due) {
       return CarriedDue{start, start + kUsualGrace};
     }
   }

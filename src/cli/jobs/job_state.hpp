@@ -29,6 +29,9 @@ struct JobState {
 [[nodiscard]] JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
                                  const VerdictOptions& options = {});
 
+// Judges the runs that have ended. Returns nothing if there is no schedule that this host can load.
+[[nodiscard]] std::optional<DueState> recorded_due_state(const Record& record, WallTime now);
+
 // Returns the first due time that no success has settled, which may be in the future.
 [[nodiscard]] std::optional<CarriedDue> first_open_due(const Record& record, WallTime now);
 

@@ -36,7 +36,8 @@ Schedule::Schedule(std::string text, const CronExpression& cron, TimeZone zone)
 Result<Schedule> Schedule::parse(std::string_view text) {
   StoredSchedule given{.expression = with_single_spaces(text)};
   std::string& expression = given.expression;
-  if (expression.starts_with("CRON_TZ=") || expression.starts_with("TZ=")) {
+  const bool names_zone = expression.starts_with("CRON_TZ=") || expression.starts_with("TZ=");
+  if (names_zone) {
     const std::size_t start = expression.find('=') + 1;
     const std::size_t end = std::min(expression.find(' '), expression.size());
     given.zone = expression.substr(start, end - start);
@@ -46,7 +47,17 @@ Result<Schedule> Schedule::parse(std::string_view text) {
     TRY_ASSIGN(given.zone, host_zone_name());
   }
   expression = in_cron_syntax(expression);
-  return load(given);
+  TRY_ASSIGN(auto schedule, load(given));
+  schedule.names_zone_ = names_zone;
+  return schedule;
+}
+
+Schedule Schedule::in_kubernetes() const {
+  Schedule other = *this;
+  if (is_due_on_other_days_in_kubernetes(text_)) {
+    other.cron_.either_day_matches = !cron_.either_day_matches;
+  }
+  return other;
 }
 
 Result<Schedule> Schedule::load(const StoredSchedule& stored) {

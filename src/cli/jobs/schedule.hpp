@@ -4,7 +4,7 @@
 // that the clock reaches or passes that time. A job with * as its minute or hour is due whenever
 // the clock shows a matching time.
 //
-// Threads: any. Only the two functions that create a schedule read files.
+// Threads: any. Only the functions that load a time zone read files.
 #pragma once
 
 #include <chrono>
@@ -42,6 +42,13 @@ class Schedule {
 
   [[nodiscard]] StoredSchedule stored(DueTime since) const { return {text_, zone_.name(), since}; }
   [[nodiscard]] const TimeZone& zone() const { return zone_; }
+  // Returns true if parse() has found a prefix such as CRON_TZ=UTC.
+  [[nodiscard]] bool names_zone() const { return names_zone_; }
+  [[nodiscard]] Result<Schedule> in_zone(const std::string& zone) const {
+    return load({.expression = text_, .zone = zone});
+  }
+  // Returns the times at which a CronJob with this expression starts.
+  [[nodiscard]] Schedule in_kubernetes() const;
   // Returns true if both have the same fields, and their zones lead to the same coming due times.
   [[nodiscard]] bool is_equivalent_to(const Schedule& other, DueTime now) const;
   [[nodiscard]] bool is_equivalent_to(const StoredSchedule& stored, DueTime now) const {
@@ -77,6 +84,7 @@ class Schedule {
   std::string text_;
   CronExpression cron_;
   TimeZone zone_;
+  bool names_zone_ = false;
 };
 
 [[nodiscard]] inline DueTime whole_seconds(WallTime time) {

@@ -156,16 +156,6 @@ std::string TimeZone::abbreviation_at(sys_seconds moment) const {
   return rules_->at(moment).zone_abbr;
 }
 
-bool TimeZone::has_offsets_of(const TimeZone& other, sys_seconds from) const {
-  constexpr std::chrono::weeks kCompared{53};
-  for (sys_seconds at = from; at < from + kCompared; at += std::chrono::weeks(1)) {
-    if (offset_at(at) != other.offset_at(at)) {
-      return false;
-    }
-  }
-  return true;
-}
-
 TimeZone::Moments TimeZone::moments_of(std::chrono::local_seconds local) const {
   const auto found = rules_->zone.At(absl::CivilSecond(1970) + local.time_since_epoch().count());
   const auto moment = [](absl::Time when) {

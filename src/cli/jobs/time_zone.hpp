@@ -26,8 +26,6 @@ class TimeZone {
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::chrono::seconds offset_at(std::chrono::sys_seconds moment) const;
   [[nodiscard]] std::string abbreviation_at(std::chrono::sys_seconds moment) const;
-  // Returns true if clocks in both zones show the same time during the year after `from`.
-  [[nodiscard]] bool has_offsets_of(const TimeZone& other, std::chrono::sys_seconds from) const;
   [[nodiscard]] Moments moments_of(std::chrono::local_seconds local) const;
 
  private:

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cstdlib>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -14,97 +14,183 @@
 #include "cli/text/complain.hpp"
 #include "client/api/server_condition.hpp"
 #include "os/duration_text.hpp"
+#include "os/platform/clock.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
 
-ScheduleUpdate update_for_run(const ScheduledRun& run, std::span<const std::string> command) {
-  ScheduleUpdate update{.schedule = run.schedule.stored(run.times.due),
-                        .since_if_replaced = run.times.change_applies,
-                        .is_equivalent = [run](const StoredSchedule& stored) {
-                          return run.schedule.is_equivalent_to(stored, run.times.due);
-                        }};
-  update.schedule.grace = run.grace;
-  update.first_open = [now = run.started](const Record& record) {
-    return first_open_due(record, now);
-  };
-  update.command = command_fingerprint(command);
-  return update;
-}
+// After this time, the request for the lock begins, because it explains and waits out an outage.
+constexpr std::chrono::seconds kScheduleHeadStart{2};
+// The servers have just answered the request for the lock when this time begins.
+constexpr std::chrono::seconds kScheduleLimit{30};
+constexpr std::chrono::milliseconds kScheduleSignalPoll{100};
 
-void warn_of_changes(const std::string& name, const StoredSchedule& wanted,
-                     const ScheduleOutcome& outcome) {
-  const std::optional<StoredSchedule>& before = outcome.before.schedule;
-  if (before && outcome.has_changed_times) {
-    complain_at_once("warning: the schedule of lock " + name + " changed from '" + before->text() +
-                     "' to '" + wanted.text() +
-                     "' | give every host the same schedule and time zone, or the job can run "
-                     "more than once");
-  } else if (before && before->grace && outcome.has_changed_grace) {
+void report_changes(const std::string& name, const StoredSchedule& before,
+                    const SchedulePlan& plan) {
+  const StoredSchedule& wanted = plan.stored;
+  if (plan.has_changed_times) {
+    complain_at_once("the schedule of lock " + name + " changed from '" + before.text() + "' to '" +
+                     wanted.text() + "'");
+  } else if (before.grace && before.grace != wanted.grace) {
     complain_at_once(fmt::format(
         "warning: the grace period of lock {} changed from {} to {}; give every start of this job "
         "the same --grace",
-        name, duration_text(*before->grace),
+        name, duration_text(*before.grace),
         wanted.grace ? duration_text(*wanted.grace) : "the default"));
+  }
+}
+
+bool has_error_code(const Acquired& acquired, Errc code) {
+  return !acquired.lease && acquired.lease.error().code == code;
+}
+
+void release_unused_lock(Acquired& acquired) {
+  if (acquired.lease) {
+    static_cast<void>((*acquired.lease)->release(limit_for_servers(kReleaseLimit)));
   }
 }
 
 }  // namespace
 
-ScheduledStart::ScheduledStart(const RunOptions& options) : options_(options) {
+ScheduledStart::ScheduledStart(RunOptions& options, const CaughtSignals& signals)
+    : options_(options), signals_(signals), given_wait_(options.lease.wait) {
   if (!options.scheduled) {
     return;
   }
   const ScheduledRun& run = *options.scheduled;
-  for (const std::string& warning : schedule_warnings(run.schedule, run.times.due)) {
-    complain_at_once(warning);
+  if (const auto warning = backward_range_warning(run.schedule)) {
+    complain_at_once(*warning);
   }
-  // Outside a pod, this warning is printed only when the schedule is stored.
-  std::optional<std::string> about_days = kubernetes_schedule_warning(run.schedule);
-  if (about_days && std::getenv("KUBERNETES_SERVICE_HOST") != nullptr) {
-    complain_at_once(*about_days);
-    about_days.reset();
-  }
-  const ScheduleUpdate update = update_for_run(run, options.command);
+  request_ = schedule_request(options.lease.name, run.schedule, run.started, options.command);
+  request_->grace = run.grace;
   const auto result = std::make_shared<std::promise<Result<ScheduleOutcome>>>();
   stored_ = result->get_future();
-  const auto on_stored = [result, about_days, name = options.lease.name,
-                          wanted = update.schedule](const Result<ScheduleOutcome>& outcome) {
-    if (outcome) {
-      warn_of_changes(name, wanted, *outcome);
+  async_store_schedule(
+      options.lease.name,
+      [request = *request_](const Record& record) { return planned_schedule(request, record); },
+      stop_.get_token(),
+      [result](Result<ScheduleOutcome> outcome) { result->set_value(std::move(outcome)); });
+}
+
+std::optional<Acquired> ScheduledStart::acquire() {
+  if (!options_.scheduled) {
+    return wait_for_lock(options_, signals_);
+  }
+  const std::string key = options_.job.once;
+  if (const auto signal = wait_for_plan(kScheduleHeadStart)) {
+    return Acquired{.lease = fail(Errc::no_quorum, "interrupted"), .signal = signal};
+  }
+  if (plan_ && !*plan_) {
+    return Acquired{.lease = std::unexpected(plan_->error()), .signal = {}};
+  }
+  if (options_.job.once != key) {
+    return std::nullopt;
+  }
+  Acquired acquired = wait_until_next_is_due();
+  if (!acquired.signal && !has_error_code(acquired, Errc::no_quorum)) {
+    const bool needs_plan = acquired.lease || has_error_code(acquired, Errc::done_already);
+    acquired.signal = wait_for_plan(limit_for_servers(needs_plan ? kScheduleLimit : kReleaseLimit));
+  }
+  if (acquired.signal) {
+    return acquired;
+  }
+  if (options_.job.once != key) {
+    release_unused_lock(acquired);
+    return std::nullopt;
+  }
+  return judged(std::move(acquired));
+}
+
+std::optional<int> ScheduledStart::wait_for_plan(std::chrono::milliseconds limit) {
+  const auto end = boot_time() + limit;
+  while (stored_.valid() && boot_time() < end) {
+    if (stored_.wait_for(kScheduleSignalPoll) == std::future_status::ready) {
+      adopt(stored_.get());
+    } else if (const auto signal = signals_.next(); signal && ends_the_wait(*signal)) {
+      return signal;
     }
-    if (outcome && outcome->has_changed_times && about_days) {
-      complain_at_once(*about_days);
-    }
-    result->set_value(outcome);
+  }
+  return std::nullopt;
+}
+
+void ScheduledStart::adopt(const Result<ScheduleOutcome>& outcome) {
+  if (!outcome) {
+    read_error_ = outcome.error();
+    return;
+  }
+  facts_ = job_facts(outcome->before);
+  const Result<SchedulePlan>& plan = plan_.emplace(plan_schedule(*request_, outcome->before));
+  if (!plan) {
+    return;
+  }
+  options_.scheduled->schedule = plan->schedule;
+  options_.scheduled->times = plan->times;
+  options_.job.once = due_key(plan->times.due);
+  if (outcome->not_stored) {
+    complain_at_once("warning: the schedule of lock " + options_.lease.name +
+                     " was not stored, so dex-lock check may not report missed runs: " +
+                     outcome->not_stored->text);
+  } else if (facts_.schedule) {
+    report_changes(options_.lease.name, *facts_.schedule, *plan);
+  }
+}
+
+// Without --wait or --try, a scheduled run waits until the next one is due.
+Acquired ScheduledStart::wait_until_next_is_due() {
+  using std::chrono::milliseconds;
+  if (given_wait_ || options_.lease.try_once) {
+    return wait_for_lock(options_, signals_);
+  }
+  const auto next_due = options_.scheduled->on_boot_clock(options_.scheduled->times.next);
+  options_.lease.wait =
+      std::max(std::chrono::ceil<milliseconds>(next_due - boot_time()), milliseconds(1));
+  Acquired acquired = wait_for_lock(options_, signals_);
+  if (!acquired.lease && !has_error_code(acquired, Errc::done_already) &&
+      !has_error_code(acquired, Errc::bad_config) &&
+      boot_time() + std::chrono::seconds(1) >= next_due) {
+    acquired.lease.error().text.insert(
+        0, "gave up the run for " + options_.job.once + ", because the next run is due: ");
+    // Cron would mail this from every host. The monitor reports a run that takes too long.
+    acquired.is_expected =
+        acquired.was_behind_holder && !options_.verbose && ::isatty(STDERR_FILENO) != 1;
+  }
+  return acquired;
+}
+
+// A start may run or be skipped only after it has been compared with the stored schedule.
+Acquired ScheduledStart::judged(Acquired acquired) const {
+  const auto refused = [&](Error error) {
+    release_unused_lock(acquired);
+    return Acquired{.lease = std::unexpected(std::move(error)), .signal = {}};
   };
-  async_store_schedule(options.lease.name, update, stop_.get_token(), on_stored);
-}
-
-ScheduledStart::~ScheduledStart() {
-  if (has_waited_ && stored_.valid() &&
-      (stored_.wait_for(std::chrono::seconds(0)) != std::future_status::ready || !stored_.get())) {
-    complain_at_once("warning: the lock servers have not confirmed the schedule of lock " +
-                     options_.lease.name + "; run dex-lock check to see whether it is stored");
+  if (plan_ && !*plan_) {
+    return refused(plan_->error());
   }
-  stop_.request_stop();
-}
-
-void ScheduledStart::wait() {
-  has_waited_ = true;
-  if (!stored_.valid() ||
-      stored_.wait_for(limit_for_servers(kReleaseLimit)) != std::future_status::ready) {
-    return;
+  if (!acquired.lease && !has_error_code(acquired, Errc::done_already)) {
+    return acquired;
   }
-  auto stored = stored_.get();
-  if (stored) {
-    facts_ = std::move(stored->before);
-    return;
+  const std::string& name = options_.lease.name;
+  if (!plan_) {
+    const Error cause =
+        read_error_.value_or(Error{Errc::no_quorum, "the lock servers did not answer in time"});
+    return refused({cause.code, "the command was not started, because the schedule of lock " +
+                                    name + " is not confirmed: " + cause.text});
+  }
+  const SchedulePlan& plan = **plan_;
+  if (plan.wrong_time.empty()) {
+    return acquired;
+  }
+  const std::string due = plan.schedule.moment_text(plan.times.due, whole_seconds(request_->now));
+  if (!acquired.lease) {
+    return refused({Errc::bad_config,
+                    fmt::format("the command was not started, because {} is not due, and its run "
+                                "due {} has already succeeded: {}",
+                                name, due, plan.wrong_time)});
   }
   complain_at_once(
-      "warning: the schedule of lock " + options_.lease.name +
-      " was not stored, so dex-lock check may not report missed runs: " + stored.error().text);
+      fmt::format("this start makes up for the run of {} due {}: {}", name, due, plan.wrong_time));
+  return acquired;
 }
 
 std::optional<std::string> ScheduledStart::skip_message(const std::string& done) const {

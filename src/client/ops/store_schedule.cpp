@@ -7,6 +7,7 @@
 #include "client/engine/timer.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/read_record.hpp"
+#include "client/ops/record_description.hpp"
 #include "os/alive.hpp"
 
 namespace dexlock {
@@ -34,8 +35,8 @@ class ScheduleWriter final : public AsyncOperation {
   void start() {
     step_ = start_read(engine_, name_, kScheduleReadLimit, [this](const Result<Record>& record) {
       if (record) {
-        outcome_.before = has_written_ ? outcome_.before : job_facts(*record);
-        compare(*record);
+        outcome_.before = *record;
+        compare();
       } else {
         retry_or_fail(record.error());
       }
@@ -43,61 +44,24 @@ class ScheduleWriter final : public AsyncOperation {
   }
 
  private:
-  void compare(const Record& record) {
-    const auto stored = stored_schedule(record);
-    if (!stored) {
-      outcome_.has_changed_times = true;
-      write(update_.schedule);
-      return;
-    }
-    if (update_.keeps_grace) {
-      update_.schedule.grace = stored->grace;
-    }
-    // A start that will be skipped does not replace the command that has done the job.
-    if (!stored->command_digest.empty() && outcome_.before.is_done(update_.schedule.since)) {
-      update_.command.clear();
-    }
-    if (stored->has_text_of(update_.schedule)) {
-      update_details(*stored);
-      return;
-    }
-    const std::function<void(bool, std::optional<CarriedDue>)> on_compared =
-        alive_.only([this, stored = *stored](bool is_equivalent, std::optional<CarriedDue> open) {
-          is_equivalent ? update_details(stored) : replace(open);
+  void compare() {
+    const std::function<void(std::optional<StoredSchedule>)> on_planned =
+        alive_.only([this](const std::optional<StoredSchedule>& wanted) {
+          const auto stored = stored_schedule(outcome_.before);
+          if (wanted && wanted != stored) {
+            write(stored, *wanted);
+          } else {
+            finish(outcome_);
+          }
         });
-    engine_.with_files([on_compared, record, stored = *stored, update = update_] {
-      const bool same = update.is_equivalent(stored);
-      const auto open = same ? std::nullopt : update.first_open(record);
-      return Runtime::Task([on_compared, same, open] { on_compared(same, open); });
+    engine_.with_files([on_planned, record = outcome_.before, update = update_] {
+      return Runtime::Task([on_planned, wanted = update(record)] { on_planned(wanted); });
     });
   }
 
-  void replace(const std::optional<CarriedDue>& open) {
-    outcome_.has_changed_times = true;
-    StoredSchedule replacement = update_.schedule;
-    replacement.since = update_.since_if_replaced;
-    if (open && open->due < replacement.since) {
-      replacement.carried = open;
-    }
-    write(replacement);
-  }
-
-  void update_details(StoredSchedule stored) {
-    if (stored.grace != update_.schedule.grace) {
-      stored.grace = update_.schedule.grace;
-      outcome_.has_changed_grace = true;
-    } else if (update_.command.empty() || stored.has_command(update_.command)) {
-      finish(outcome_);
-      return;
-    }
-    write(stored);
-  }
-
-  void write(const StoredSchedule& schedule) {
-    has_written_ = true;
-    const auto change = [schedule, command = update_.command](const Record& base,
-                                                              const ReleaseSpec& as) {
-      return store_schedule(base, schedule, as.op, command);
+  void write(const std::optional<StoredSchedule>& stored, const StoredSchedule& wanted) {
+    const auto change = [stored, wanted](const Record& base, const ReleaseSpec& as) {
+      return store_schedule(base, stored, wanted, as.op);
     };
     step_ = start_amend(engine_, name_, Alter{.change = change, .opens = true},
                         [this](const Result<AmendOutcome>& outcome) { on_written(outcome); });
@@ -109,10 +73,13 @@ class ScheduleWriter final : public AsyncOperation {
       retry_or_fail(outcome.error());
     } else if (declined == nullptr) {
       finish(outcome_);
-    } else if (declined->declined == Declined::held) {  // Another host has just stored it.
-      finish(ScheduleOutcome{.before = outcome_.before});
+    } else if (declined->declined == Declined::held) {  // Another client has changed the schedule.
+      retry_.set_after(std::chrono::seconds(0));
+    } else if (declined->declined == Declined::gate_closed && retries_) {
+      retry_.set_after(kScheduleRetryPause);  // A migration may still bring a schedule along.
     } else {
-      finish(fail(Errc::bad_config, why_not(*declined)));
+      outcome_.not_stored = Error{Errc::bad_config, why_not(*declined)};
+      finish(outcome_);
     }
   }
 
@@ -137,7 +104,6 @@ class ScheduleWriter final : public AsyncOperation {
   Completion<ScheduleOutcome> done_;
   const bool retries_;
   ScheduleOutcome outcome_;
-  bool has_written_ = false;
   OperationHandle step_;
   Timer retry_;
   Alive alive_;
@@ -151,6 +117,18 @@ OperationHandle start_storing_schedule(Engine& engine, std::string name, Schedul
                                        Completion<ScheduleOutcome> done) {
   return start_operation<ScheduleWriter>(engine, std::move(name), std::move(update), stop,
                                          std::move(done));
+}
+
+Error other_command_error(const std::string& name, const DoneJob& done) {
+  return {Errc::bad_config,
+          "the command was not started, because another command has succeeded for this due time "
+          "of lock " +
+              name + ": " + done_text(done) +
+              " | if these are two jobs, such as staging and production, give each its own lock "
+              "name | if an argument varies between hosts, move it into the job, as in sh -c "
+              "'backup \"$(hostname)\"' | if you have edited the command, it runs at the next due "
+              "time; to run it now, first call dex-lock once " +
+              name + ' ' + done.key + " --reset"};
 }
 
 }  // namespace dexlock

@@ -1,5 +1,5 @@
-// Makes sure that a lock has the schedule of the job that is starting. The operation runs alongside
-// the request for the lock, so it adds no round trip. It writes only if something is new.
+// Makes sure that a lock has the schedule of the job that is starting. It writes only if something
+// is new, and only over the schedule that it has read.
 //
 // Threads: the event loop's.
 #pragma once
@@ -19,5 +19,8 @@ namespace dexlock {
                                                      ScheduleUpdate update,
                                                      const std::stop_token& stop,
                                                      Completion<ScheduleOutcome> done);
+
+// Explains why a scheduled start is not skipped, although its due time is `done`.
+[[nodiscard]] Error other_command_error(const std::string& name, const DoneJob& done);
 
 }  // namespace dexlock

@@ -168,9 +168,7 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
     add_outcome_of_holder(next, *holder, *spec.outcome, spec.command);
   }
   if (spec.done) {
-    DoneJob done = *spec.done;
-    done.is_other_command = is_other_command(base, spec.command);
-    note_done(next, {done});
+    note_done(next, {done_by_command(*spec.done, base, spec.command)});
   }
   return passed_on(std::move(next), spec);
 }

@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::string_view kGracePart = "grace=";
 constexpr std::string_view kCommandPart = "command=";
+constexpr std::string_view kProgramPart = "program=";
+constexpr std::string_view kReplacedPart = "was=";
 constexpr std::string_view kCarriedPart = "open=";
 constexpr std::string_view kSincePart = "from=";
 constexpr std::string_view kSnoozePart = "snooze=";
@@ -28,9 +30,11 @@ constexpr std::size_t kCommandSaltDigits = 8;
 // This is enough to tell a few commands apart, and too short to identify a strong secret.
 constexpr std::size_t kCommandHashDigits = 6;
 
-std::string salted_command_digest(std::string_view salt_source, std::string_view command) {
-  const std::string salt(salt_source.substr(0, kCommandSaltDigits));
-  return salt + sha256_hex(salt + std::string(command)).substr(0, kCommandHashDigits);
+constexpr std::size_t kDigestDigits = kCommandSaltDigits + kCommandHashDigits;
+constexpr std::string_view kScheduledMark = "scheduled:";
+
+std::string_view without_scheduled_mark(std::string_view command) {
+  return command.substr(command.starts_with(kScheduledMark) ? kScheduledMark.size() : 0);
 }
 
 // Ignores a part that is unknown or malformed.
@@ -45,9 +49,12 @@ void read_schedule_part(std::string_view part, StoredSchedule& schedule) {
     schedule.is_replacement = true;
   } else if (part.starts_with(kGracePart)) {
     schedule.grace = parse_wall_time(value).transform(in_seconds);
-  } else if (part.starts_with(kCommandPart) &&
-             value.size() == kCommandSaltDigits + kCommandHashDigits) {
+  } else if (part.starts_with(kCommandPart) && value.size() == kDigestDigits) {
     schedule.command_digest = value;
+  } else if (part.starts_with(kProgramPart) && value.size() == kDigestDigits) {
+    schedule.program_digest = value;
+  } else if (part.starts_with(kReplacedPart) && value.size() == kDigestDigits) {
+    schedule.replaced_digest = value;
   } else if (part.starts_with(kCarriedPart) && time) {
     if (const auto next = parse_wall_time(rest)) {
       schedule.carried = CarriedDue{DueTime(in_seconds(*time)), DueTime(in_seconds(*next))};
@@ -121,11 +128,26 @@ std::string ScheduleFormat::print(const StoredSchedule& value) {
   if (const auto& snooze = value.snooze) {
     append(text, ':', kSnoozePart, storable_job_time(snooze->until), ',', Escaped{snooze->who});
   }
+  if (!value.program_digest.empty()) {
+    append(text, ':', kProgramPart, value.program_digest);
+  }
+  if (!value.replaced_digest.empty()) {
+    append(text, ':', kReplacedPart, value.replaced_digest);
+  }
   return text;
 }
 
-bool StoredSchedule::has_command(std::string_view command) const {
-  return command_digest == salted_command_digest(command_digest, command);
+std::string new_digest_salt(std::string_view seed) {
+  return sha256_hex(seed).substr(0, kCommandSaltDigits);
+}
+
+std::string salted_digest(std::string_view salt, std::string_view text) {
+  const std::string start(salt.substr(0, kCommandSaltDigits));
+  return start + sha256_hex(start + std::string(text)).substr(0, kCommandHashDigits);
+}
+
+bool is_digest_of(std::string_view digest, std::string_view text) {
+  return digest == salted_digest(digest, text);
 }
 
 std::optional<WallTime> StartMarkFormat::parse(std::string_view text) {
@@ -148,33 +170,18 @@ void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule)
   }
 }
 
-Change store_schedule(const Record& base, const StoredSchedule& schedule, const OpId& op,
-                      std::string_view command) {
+Change store_schedule(const Record& base, const std::optional<StoredSchedule>& expected,
+                      const StoredSchedule& schedule, const OpId& op) {
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
   if (is_state_in_transit(base)) {
     return Change::decline(Declined::gate_closed);
   }
-  const auto stored = stored_schedule(base);
-  const bool has_same_text = stored && stored->has_text_of(schedule);
-  StoredSchedule wanted = has_same_text ? *stored : schedule;
-  wanted.grace = schedule.grace;
-  if (stored && !has_same_text) {
-    wanted.is_replacement = true;
-    wanted.command_digest = stored->command_digest;
-    wanted.snooze = stored->snooze;
-  }
-  if (!command.empty() && !wanted.has_command(command)) {
-    // The ID of an operation is random. The salt stays, because each new one would reveal more.
-    std::string& digest = wanted.command_digest;
-    digest = salted_command_digest(digest.empty() ? sha256_hex(std::string_view(op.text)) : digest,
-                                   command);
-  }
-  if (wanted == stored) {
+  if (stored_schedule(base) != expected) {
     return base.op == op ? Change::write(base) : Change::decline(Declined::held);
   }
-  return write_with_schedule(base, wanted, op);
+  return write_with_schedule(base, schedule, op);
 }
 
 Change store_snooze(const Record& base, const std::optional<JobSnooze>& snooze, const OpId& op) {
@@ -201,9 +208,43 @@ std::string command_fingerprint(std::span<const std::string> words) {
   return sha256_hex(fingerprint);
 }
 
+std::string scheduled_fingerprint(std::span<const std::string> words) {
+  return std::string(kScheduledMark) + command_fingerprint(words);
+}
+
 bool is_other_command(const Record& record, std::string_view command) {
-  const auto schedule = command.empty() ? std::nullopt : stored_schedule(record);
-  return schedule && !schedule->command_digest.empty() && !schedule->has_command(command);
+  if (command.empty() || command.starts_with(kScheduledMark)) {
+    return false;
+  }
+  const auto schedule = stored_schedule(record);
+  return schedule && !schedule->command_digest.empty() &&
+         !is_digest_of(schedule->command_digest, command);
+}
+
+DoneJob done_by_command(DoneJob job, const Record& record, std::string_view command) {
+  job.is_other_command = is_other_command(record, command);
+  if (command.empty() || !parse_due_key(job.key)) {
+    return job;
+  }
+  // A due time is much shorter than the longest key, so the digest needs no room of its own.
+  const auto schedule = stored_schedule(record);
+  if (schedule || command.starts_with(kScheduledMark)) {
+    const std::string salt = schedule && !schedule->command_digest.empty()
+                                 ? schedule->command_digest
+                                 : new_digest_salt(job.who + std::to_string(job.at));
+    job.later_fields.push_back(std::string(kCommandPart) +
+                               salted_digest(salt, without_scheduled_mark(command)));
+  }
+  return job;
+}
+
+bool was_done_by_other_command(const DoneJob& job, std::string_view command) {
+  return command.starts_with(kScheduledMark) &&
+         std::ranges::any_of(job.later_fields, [&](std::string_view part) {
+           return part.starts_with(kCommandPart) &&
+                  part.size() == kCommandPart.size() + kDigestDigits &&
+                  !is_digest_of(part.substr(kCommandPart.size()), without_scheduled_mark(command));
+         });
 }
 
 std::string due_key(DueTime due) {

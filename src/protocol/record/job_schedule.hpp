@@ -50,13 +50,13 @@ struct StoredSchedule {
   std::string command_digest{};                 // This is empty if the job's command is unknown.
   std::optional<CarriedDue> carried{};
   std::optional<JobSnooze> snooze{};  // It may have ended.
+  std::string program_digest{};       // This covers the command without its arguments.
+  std::string replaced_digest{};      // This covers the text() of the previous schedule.
   friend bool operator==(const StoredSchedule&, const StoredSchedule&) = default;
 
   [[nodiscard]] bool has_text_of(const StoredSchedule& other) const {
     return expression == other.expression && zone == other.zone;
   }
-  // Returns true if the digest was made from this command_fingerprint().
-  [[nodiscard]] bool has_command(std::string_view command) const;
   // Returns the schedule in the form that `run --schedule` accepts.
   [[nodiscard]] std::string text() const { return "CRON_TZ=" + zone + ' ' + expression; }
 };
@@ -64,19 +64,31 @@ struct StoredSchedule {
 [[nodiscard]] std::optional<StoredSchedule> stored_schedule(const Record& record);
 // Without a schedule, this removes the field.
 void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule);
-// If the lock already has a schedule with this text, only the grace period and the command change.
-// Declines with `held` if those are the same too. An empty `command` keeps the stored one.
-[[nodiscard]] Change store_schedule(const Record& base, const StoredSchedule& schedule,
-                                    const OpId& op, std::string_view command = {});
+// Declines with `held` if the lock's schedule is not the `expected` one.
+[[nodiscard]] Change store_schedule(const Record& base,
+                                    const std::optional<StoredSchedule>& expected,
+                                    const StoredSchedule& schedule, const OpId& op);
 // Without `snooze`, this ends the current one. Declines with `not_held` if there is no schedule.
 [[nodiscard]] Change store_snooze(const Record& base, const std::optional<JobSnooze>& snooze,
                                   const OpId& op);
 
 // Identifies a command line within this process. The result has no salt, so never store it.
 [[nodiscard]] std::string command_fingerprint(std::span<const std::string> words);
+// Works like command_fingerprint() for `run --schedule`, whose command always counts as the job.
+[[nodiscard]] std::string scheduled_fingerprint(std::span<const std::string> words);
 // Returns true if `command` and the scheduled job's command are both known, and differ. Such a
 // holder stores neither its start nor its outcome, so that no version takes it for the job.
 [[nodiscard]] bool is_other_command(const Record& record, std::string_view command);
+// Adds what the record should say about the `command` that has finished `job`.
+[[nodiscard]] DoneJob done_by_command(DoneJob job, const Record& record, std::string_view command);
+// Returns true if `command` is a scheduled_fingerprint(), and `job` has another command's digest.
+[[nodiscard]] bool was_done_by_other_command(const DoneJob& job, std::string_view command);
+
+// A digest starts with its salt, so `salt` may also be another digest.
+[[nodiscard]] std::string new_digest_salt(std::string_view seed);
+[[nodiscard]] std::string salted_digest(std::string_view salt, std::string_view text);
+// Returns false for an empty digest.
+[[nodiscard]] bool is_digest_of(std::string_view digest, std::string_view text);
 
 // Returns the time in the form 2026-12-29T02:07:00Z.
 [[nodiscard]] std::string due_key(DueTime due);

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/jobs/job_state.hpp"
+#include "cli/jobs/schedule_plan.hpp"
 #include "client/admin/admin.hpp"
 #include "client/ops/lock_request.hpp"
 #include "client/ops/store_schedule.hpp"
@@ -21,6 +22,8 @@ using namespace std::chrono;
 // The simulation starts in January 2027.
 constexpr sys_seconds kSummer = sys_days(2027y / 3 / 28) + 1h;
 constexpr sys_seconds kWinter = sys_days(2027y / 10 / 31) + 1h;
+
+const std::vector<std::string> kBackup{"backup"};
 
 struct Job {
   std::string expression;
@@ -232,8 +235,7 @@ class ScheduledYear : public EngineTest {
       const auto process = monitor_->spawn();
       process->run([this, &process = *process] {
         const LeaseSource source = source_for(process, "");
-        store(process, source, *dexlock::Schedule::parse("CRON_TZ=UTC 0 0 29 2 *"),
-              {.due = now(), .change_applies = now()});
+        store(process, source, *dexlock::Schedule::parse("CRON_TZ=UTC 0 0 29 2 *"), false);
         process.sleep(10s);
       });
     }
@@ -256,14 +258,20 @@ class ScheduledYear : public EngineTest {
   }
 
   void store(Process& process, const LeaseSource& source, const dexlock::Schedule& schedule,
-             const DueRun& times) {
-    ScheduleUpdate update{.schedule = schedule.stored(times.due),
-                          .since_if_replaced = times.change_applies,
-                          .is_equivalent = [](const StoredSchedule&) { return false; },
-                          .command = source.context->command};
-    update.schedule.grace = grace_;
-    update.first_open = [started = unix_time_of(process.wall_now())](const Record& record) {
-      return first_open_due(record, started);
+             bool is_start) {
+    const std::string command = is_start ? command_fingerprint(kBackup) : "";
+    const ScheduleRequest request{.name = "job",
+                                  .schedule = schedule,
+                                  .now = unix_time_of(process.wall_now()),
+                                  .is_start = is_start,
+                                  .grace = grace_,
+                                  .command = command,
+                                  .program = command,
+                                  .host = "host"};
+    const ScheduleUpdate update = [request](const Record& record) {
+      const auto plan = plan_schedule(request, record);
+      EXPECT_TRUE(plan) << plan.error().text;
+      return planned_schedule(request, record);
     };
     start_detached<ScheduleOutcome>(
         source.engine,
@@ -302,13 +310,15 @@ class ScheduledYear : public EngineTest {
   void run(Process& process, std::size_t index, Mishap mishap) {
     const WallTime started = unix_time_of(process.wall_now());
     const DueRun times = schedule_->run_starting_at(started);
-    const LeaseSource source = source_for(process, "backup");
+    const LeaseSource source =
+        source_for(process, mishap == Mishap::run_by_hand ? command_fingerprint(kBackup)
+                                                          : scheduled_fingerprint(kBackup));
     std::string key;
     if (mishap != Mishap::run_by_hand) {
       key = due_key(times.due);
       const seconds error = &process.host() == wrong_host_ ? clock_error() : 0s;
       EXPECT_EQ(key, due_key(due_[index] + error));
-      store(process, source, *schedule_, times);
+      store(process, source, *schedule_, true);
     }
     LeaseOptions options{.name = "job", .timeout = 1min};
     // Waiting and renewing for days would take too long, so this job has --try and a long timeout.
@@ -321,6 +331,8 @@ class ScheduledYear : public EngineTest {
     const auto lease = source.acquire(options, {.once = key}, process.ended());
     if (lease) {
       work(process, **lease, index, key, mishap);
+    } else {
+      EXPECT_NE(lease.error().code, Errc::bad_config) << lease.error().text;
     }
   }
 

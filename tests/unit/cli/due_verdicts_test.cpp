@@ -30,7 +30,7 @@ class ScheduledJob : public testing::Test {
  protected:
   void schedule(const std::string& expression, std::optional<seconds> grace = {}) {
     stored = {expression, "UTC", at("04T00:00") - 1s, false, grace};
-    apply(store_schedule(record, stored, next_op()));
+    apply(store_schedule(record, stored_schedule(record), stored, next_op()));
   }
 
   [[nodiscard]] AcquireSpec request(DueTime time, bool is_by_hand) {
