@@ -12,7 +12,7 @@
 #include "base/quoted_text.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/inspect/look_options.hpp"
-#include "cli/jobs/job_state.hpp"
+#include "cli/jobs/schedule_plan.hpp"
 #include "cli/jobs/schedule_warnings.hpp"
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
@@ -141,40 +141,29 @@ int store_and_report_schedule(const std::string& name, const std::string& text,
   if (!schedule) {
     return usage_error("once: --schedule " + quoted_text(text) + ": " + schedule.error().text);
   }
-  const DueTime now = whole_seconds(wall_time());
-  for (const std::string& warning : schedule_warnings(*schedule, now)) {
-    complain(warning);
-  }
-  if (const auto warning = kubernetes_schedule_warning(*schedule)) {
+  if (const auto warning = backward_range_warning(*schedule)) {
     complain(*warning);
   }
-  StoredSchedule wanted = schedule->stored(now + std::chrono::seconds(1));
-  if (grace_text) {
-    wanted.grace = *grace;
+  ScheduleRequest request = schedule_request(name, *schedule, wall_time(), command);
+  request.is_start = false;
+  request.grace = grace_text ? std::optional<std::chrono::seconds>(*grace) : std::nullopt;
+  const auto outcome = store_job_schedule(
+      name, [request](const Record& record) { return planned_schedule(request, record); });
+  if (!outcome || outcome->not_stored) {
+    return failed_or_unavailable(outcome ? *outcome->not_stored : outcome.error());
   }
-  const auto first_open = [now](const Record& record) {
-    return first_open_due(record, now.time_since_epoch());
-  };
-  const auto is_equivalent = [&](const StoredSchedule& stored) {
-    return schedule->is_equivalent_to(stored, now);
-  };
-  const auto outcome =
-      store_job_schedule(name, {.schedule = wanted,
-                                .since_if_replaced = wanted.since,
-                                .is_equivalent = is_equivalent,
-                                .keeps_grace = !grace_text,
-                                .first_open = first_open,
-                                .command = command.empty() ? "" : command_fingerprint(command)});
-  if (!outcome) {
-    return failed_or_unavailable(outcome.error());
+  const auto plan = plan_schedule(request, outcome->before);
+  if (!plan) {
+    return failed_by(plan.error());
   }
-  const auto& before = outcome->before.schedule;
-  const std::string change = !outcome->has_changed_times ? "already has the schedule"
+  const auto before = stored_schedule(outcome->before);
+  const std::string change = !plan->has_changed_times ? "already has the schedule"
                              : before ? "changed the schedule from '" + before->text() + "' to"
                                       : "stored the schedule";
-  complain(fmt::format("lock {}: {} '{}'{}; next due {}", name, change, wanted.text(),
+  const DueTime now = whole_seconds(request.now);
+  complain(fmt::format("lock {}: {} '{}'{}; next due {}", name, change, plan->stored.text(),
                        grace_text ? "; the grace period is now " + duration_text(*grace) : "",
-                       schedule->moment_text(schedule->next_after(now), now)));
+                       plan->schedule.moment_text(plan->schedule.next_after(now), now)));
   return kOk;
 }
 

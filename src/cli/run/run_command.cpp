@@ -122,34 +122,6 @@ std::optional<int> ask_before(const RunOptions& options, const CaughtSignals& si
   return W_EXITCODE(options.not_acquired, 0);
 }
 
-// Without --wait or --try, a scheduled run waits until the next one is due.
-Acquired acquire_for_run(RunOptions& options, const CaughtSignals& signals, ScheduledStart& start) {
-  using std::chrono::milliseconds;
-  std::optional<std::chrono::nanoseconds> next_due;
-  if (options.scheduled && !options.lease.wait && !options.lease.try_once) {
-    next_due = options.scheduled->on_boot_clock(options.scheduled->times.next);
-    options.lease.wait =
-        std::max(std::chrono::ceil<milliseconds>(*next_due - boot_time()), milliseconds(1));
-  }
-  Acquired acquired = wait_for_lock(options, signals);
-  const auto is_refused_with = [&](Errc code) {
-    return !acquired.lease && acquired.lease.error().code == code;
-  };
-  if (!acquired.signal && (acquired.lease || is_refused_with(Errc::done_already) ||
-                           is_refused_with(Errc::held_by_other))) {
-    start.wait();
-  }
-  if (next_due && !acquired.lease && !is_refused_with(Errc::done_already) &&
-      boot_time() + std::chrono::seconds(1) >= *next_due) {
-    acquired.lease.error().text.insert(
-        0, "gave up the run for " + options.job.once + ", because the next run is due: ");
-    // Cron would mail this from every host. The monitor reports a run that takes too long.
-    acquired.is_expected =
-        acquired.was_behind_holder && !options.verbose && ::isatty(STDERR_FILENO) != 1;
-  }
-  return acquired;
-}
-
 // Who reads what it says may be gone: no reason to end, nor for the command to.
 void outlive_readers() {
   sigset_t pipe;
@@ -160,9 +132,8 @@ void outlive_readers() {
 
 // As waitpid tells it.
 int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
-  if (!options.scheduled) {  // A scheduled run is the job, whatever its command is.
-    set_process_command(command_fingerprint(options.command));
-  }
+  set_process_command(options.scheduled ? scheduled_fingerprint(options.command)
+                                        : command_fingerprint(options.command));
   if (!options.watchdog.empty()) {  // before it waits for the lock
     const auto watchdog = Watchdog::open(options.watchdog, ladder_of(options));
     if (!watchdog) {
@@ -209,8 +180,14 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
       complain_at_once(dropped_keys_text(name, count));
     };
   }
-  ScheduledStart start(options);
-  Acquired acquired = acquire_for_run(options, signals, start);
+  ScheduledStart start(options, signals);
+  std::optional<Acquired> result = start.acquire();
+  for (; !result; result = start.acquire()) {
+    if (const auto status = ask_before(options, signals)) {
+      return *status;
+    }
+  }
+  Acquired& acquired = *result;
   if (acquired.signal) {
     limit_wait_in_final_shutdown();
     if (acquired.lease) {

@@ -128,7 +128,7 @@ constexpr auto kRunOptionRows = std::to_array<RunOptionRow>({
      .add = into_arguments<&RunArguments::schedule>,
      .help = "run the job once for the latest due time of this cron expression, such as '7 3 * * "
              "1-5' or 'CRON_TZ=UTC @daily', and let `dex-lock check` report missed runs; the "
-             "scheduler must use the same expression and time zone",
+             "scheduler must use the same expression, and every host the same command",
      .value = "EXPRESSION",
      .excludes = "--also --any --once",
      .needs_exclusive_lock = true},

@@ -6,6 +6,7 @@
 #include "base/invariant.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/record_description.hpp"
+#include "client/ops/store_schedule.hpp"
 #include "protocol/record/job_schedule.hpp"
 
 namespace dexlock {
@@ -210,7 +211,9 @@ void LeaseKeeper::on_event(const Event& event) {
   } else if (const auto* wanted = std::get_if<ReleaseRequested>(&event)) {
     renewal_.on_wanted(wanted_of(wanted->plea, wanted->newer));
   } else if (const auto* already = std::get_if<AlreadyDone>(&event)) {
-    turn_away({Errc::done_already, done_text(already->job)});
+    turn_away(was_done_by_other_command(already->job, request_.prepared.setup.command)
+                  ? other_command_error(request_.name(), already->job)
+                  : Error{Errc::done_already, done_text(already->job)});
   } else if (const auto* superseded = std::get_if<Superseded>(&event)) {
     turn_away(replace_.superseded_by(superseded->plea));
   } else if (std::holds_alternative<QueueFull>(event)) {
