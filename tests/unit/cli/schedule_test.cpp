@@ -15,7 +15,6 @@ namespace dexlock::schedule_test {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
 using testing::HasSubstr;
 
 DueTime at(const std::string& text) { return *parse_due_key("2027-" + text + 'Z'); }
@@ -83,21 +82,21 @@ TEST(Schedule, StoresTheSyntaxOfKubernetesInThatOfCron) {
   }
 }
 
-TEST(Schedule, WarnsOfWhatOtherSchedulersReadDifferently) {
+TEST(Schedule, KnowsWhatOtherSchedulersReadDifferently) {
+  const DueTime now = at("01-05T00:00:00");
   for (const char* text : {"0 0 */2 * mon", "0 0 1-7 * */7", "0 0 1,* * mon", "0 0 */2 * */2"}) {
-    EXPECT_TRUE(kubernetes_schedule_warning(berlin(text))) << text;
+    EXPECT_FALSE(berlin(text).in_kubernetes().is_equivalent_to(berlin(text), now)) << text;
   }
   for (const char* text : {"0 0 */2 * *", "0 0 1 * mon", "0 0 ? * mon", "0 0 1/2 * 1", "@weekly"}) {
-    EXPECT_FALSE(kubernetes_schedule_warning(berlin(text))) << text;
+    EXPECT_TRUE(berlin(text).in_kubernetes().is_equivalent_to(berlin(text), now)) << text;
   }
-  const DueTime now = at("01-05T00:00:00");
-  ::setenv("CRON_TZ", "Europe/Rome", 1);
-  EXPECT_THAT(schedule_warnings(berlin("@daily"), now), ElementsAre());
-  ::setenv("CRON_TZ", "Africa/Lagos", 1);  // This zone differs only in summer.
-  EXPECT_THAT(schedule_warnings(berlin("@daily"), now), ElementsAre(HasSubstr("Africa/Lagos")));
-  ::unsetenv("CRON_TZ");
-  EXPECT_THAT(schedule_warnings(berlin("0 0 * * wed,sat-sun"), now),
-              ElementsAre(HasSubstr("\"sat-sun\"")));
+  const Schedule daily = berlin("@daily");
+  EXPECT_TRUE(daily.in_zone("Europe/Rome")->is_equivalent_to(daily, now));
+  // This zone differs only in summer.
+  EXPECT_FALSE(daily.in_zone("Africa/Lagos")->is_equivalent_to(daily, now));
+  EXPECT_FALSE(backward_range_warning(daily));
+  EXPECT_THAT(backward_range_warning(berlin("0 0 * * wed,sat-sun")).value_or(""),
+              HasSubstr("\"sat-sun\""));
 }
 
 TEST(Schedule, ListsTheSameDueTimesAsItFindsOneByOne) {
