@@ -11,6 +11,7 @@
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/gateway_runs.hpp"
+#include "sim/world/key_runs.hpp"
 #include "sim/world/membership_world.hpp"
 #include "sim/world/recovery_world.hpp"
 #include "sim/world/reservation_runs.hpp"
@@ -40,6 +41,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
   }
   if (limits.only_failover) {
     return run_failover(seed, limits, tracing);
+  }
+  if (limits.only_keys) {
+    return run_keys(seed, limits, tracing);
   }
   if (limits.only_slow) {
     return run_slow(seed, limits, tracing);
@@ -88,6 +92,9 @@ std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
   }
   if (limits.only_failover) {
     return "feature=failover " + mix_text(draw_failover_mix(seed, limits));
+  }
+  if (limits.only_keys) {
+    return keys_text(seed, limits);
   }
   if (limits.only_slow) {
     return slow_text(seed, limits);

@@ -81,6 +81,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_brief ? " --brief" : "";
   command += limits.only_absences ? " --absences" : "";
   command += limits.only_jobs ? " --jobs" : "";
+  command += limits.only_keys ? " --keys" : "";
   command += limits.only_membership ? " --membership" : "";
   command += limits.only_pruning ? " --pruning" : "";
   command += limits.only_slow ? " --slow" : "";
@@ -350,6 +351,10 @@ int main_or_throw(int argc, char** argv) {
       ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
                  "--reservations", "--slow", "--calm", "--stopping", "--gateways", "--jobs",
                  "--pruning", "--failover", "--unbounded-clocks");
+  run_app->add_flag("--keys", options.limits.only_keys, "Overflow the list of finished keys")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--stopping", "--gateways", "--jobs", "--pruning",
+                 "--failover", "--bursts", "--dead-waiters", "--unbounded-clocks", "--plant");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");

@@ -309,10 +309,7 @@ class Lock {
     this.#sharedHold?.end();
     let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
-      const {warning} = await this.#agent.call(this.#releaseRequest(1));
-      if (warning) {
-        warn(warning);
-      }
+      await this.#agent.call(this.#releaseRequest(1));
     } catch (error) {
       unconfirmed = error;
     }

@@ -48,8 +48,7 @@ struct JobOptions {
   std::optional<std::uint64_t> order{};
   // With `replace` or `replaceable`, when the job started. The default is the time of the call.
   std::optional<std::chrono::steady_clock::time_point> started{};
-  // With `once`, receives the number of old keys that were dropped to record this job. Their jobs
-  // would run again. It is called on the background thread, before the release completes.
+  // This is never called, because a finished key stays finished.
   std::function<void(std::size_t)> on_keys_dropped{};
   // Supersedes older waiters as `replace` does, but lets the holder finish. It has the same
   // restrictions, and also takes `order` and `started`.
@@ -87,10 +86,10 @@ struct JobDone {
 DEXLOCK_API [[nodiscard]] Result<std::vector<JobDone>> jobs_done(
     const std::string& name, std::chrono::milliseconds limit = std::chrono::seconds(10));
 
-// A lock remembers at least 256 finished jobs, but it keeps details only for the latest 16.
+// A lock remembers all finished jobs, but it keeps details only for the latest 16.
 struct JobList {
   std::vector<JobDone> latest;  // The newest job comes first.
-  std::size_t older = 0;        // This counts the jobs without details.
+  std::size_t older = 0;        // This counts the jobs without details, up to about 300.
 };
 
 // Returns the finished jobs, or only the job `key` if that is not empty. Errors: as read_value().

@@ -189,6 +189,7 @@ struct MixLimits {
   bool only_brief = false;         // in every world many want the lock for a moment
   bool only_absences = false;      // and one server is away again and again
   bool only_jobs = false;          // in every world clients come for jobs that are done once
+  bool only_keys = false;          // Every seed has a lock whose list of finished keys is full.
   bool only_pruning = false;       // Every seed prunes its locks.
   bool only_membership = false;    // Every seed changes the members of its group.
   bool only_reservations = false;  // Every seed has pipelines that reserve locks.

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/reservation.hpp"
 
@@ -231,7 +232,11 @@ void LockCheckers::check_present_record() {
 }
 
 LockCheckers& Checkers::lock(const std::string& name) {
-  return locks_.try_emplace(name, *this).first->second;
+  const auto [entry, is_new] = locks_.try_emplace(name, *this);
+  if (is_new && lock_of_archived_key(name)) {
+    entry->second.jobs.ignore_record();
+  }
+  return entry->second;
 }
 
 RegisterCheckers& Checkers::register_of(const std::string& group, const std::string& name) {

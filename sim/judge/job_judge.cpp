@@ -1,8 +1,5 @@
 #include "sim/judge/job_judge.hpp"
 
-#include <algorithm>
-#include <ranges>
-
 #include "sim/base/draw.hpp"
 
 namespace dexlock::sim {
@@ -13,9 +10,7 @@ std::string JobJudge::draw(Random& random) {
 }
 
 void JobJudge::on_begun(const std::string& key, Nanoseconds now) {
-  constexpr std::size_t kKeysPromised = 256;  // The manual says that these are never dropped.
-  const auto known = done_ | std::views::reverse | std::views::take(kKeysPromised);
-  if (std::ranges::find(known, key) != known.end()) {
+  if (is_done_.contains(key)) {
     findings_.add(now, "jobs", key + " is done, and begun again");
   }
 }
@@ -26,8 +21,16 @@ void JobJudge::on_found_done(const std::string& key, Nanoseconds now) {
   }
 }
 
+std::optional<Nanoseconds> JobJudge::recorded_at(const std::string& key, FencingToken token) const {
+  const auto found = recorded_.find({key, token});
+  return found == recorded_.end() ? std::nullopt : std::optional(found->second);
+}
+
 void JobJudge::on_chosen(const Record& value, Nanoseconds now) {
-  for (const DoneJob& job : value.done | std::views::reverse) {
+  if (is_ignored_) {
+    return;
+  }
+  for (const DoneJob& job : value.done) {
     for (const Holder& holder : value.holders) {
       const auto request = requests_.find(holder.who);
       if (holder.token > job.token && request != requests_.end() && request->second == job.key) {
@@ -39,9 +42,8 @@ void JobJudge::on_chosen(const Record& value, Nanoseconds now) {
                     job.key + " counts as done with token " + std::to_string(job.token.value) +
                         ", whose work has not ended well");
     }
-    if (is_done_.insert(job.key).second) {
-      done_.push_back(job.key);
-    }
+    is_done_.insert(job.key);
+    recorded_.try_emplace({job.key, job.token}, now);
   }
 }
 

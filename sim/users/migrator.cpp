@@ -7,6 +7,7 @@
 #include "client/admin/admin.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_text.hpp"
@@ -36,7 +37,6 @@ Change with_past_jobs(const Record& base, std::size_t leg, std::size_t jobs, con
   for (std::size_t age = 0; age < jobs; ++age) {
     hashes.insert(leg == 0 ? hashes.end() : hashes.begin(), job_key_hash(past_job(leg, age)));
   }
-  hashes.resize(std::min(hashes.size(), kOlderKeysMax));
   Record next = base;
   set_older_keys(next, hashes);
   next.op = op;
@@ -49,6 +49,25 @@ Change with_trial_value(Record record, const ReleaseSpec& spec) {
   record.data_token = make_token(spec.epoch, 1'000'000);
   record.op = spec.op;
   return Change::write(std::move(record));
+}
+
+// Returns true if a job of the first leg is done on the old side, but not on the new one.
+bool has_lost_past_job(Checkers& checkers, const std::string& name, const Record& old,
+                       const Record& now) {
+  const auto is_finished = [&](const Record& record, const std::string& key) {
+    const std::string archive = key_archive(record).id;
+    return is_done(record, key) ||
+           (!archive.empty() &&
+            archived_key(
+                checkers.lock(archived_key_name(name, archive, job_key_hash(key))).newest())
+                .is_done());
+  };
+  for (std::size_t age = kOlderKeysKept / 2; age < kJobsOfFirstLeg; ++age) {
+    if (is_finished(old, past_job(0, age)) && !is_finished(now, past_job(0, age))) {
+      return true;
+    }
+  }
+  return false;
 }
 
 // Clients may have used the lock since it arrived, so `now` can be ahead of `old`.
@@ -272,7 +291,10 @@ void Migrator::on_moved(const std::string& name) {
   note("has moved " + name);
   const Record& old = record_in(from(), name);
   const Record& now = record_in(to(), name);
-  if (const std::string fault = fault_of_move(old, now, leg_); !fault.empty()) {
+  const std::string fault = has_lost_past_job(sim_.checkers, name, old, now)
+                                ? "an old job no longer counts as done"
+                                : fault_of_move(old, now, leg_);
+  if (!fault.empty()) {
     sim_.findings.add(sim_.now(), "migration",
                       name + " is reported as moved, but " + fault + ": the old servers have " +
                           record_text(old) + " and the new ones have " + record_text(now));

@@ -27,6 +27,7 @@
 #include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
+#include "protocol/record/older_keys.hpp"
 
 namespace dexlock {
 namespace {
@@ -70,7 +71,9 @@ std::string table(const JobList& jobs, const std::string& key) {
                         times.cell(since_1970(job)), shown_text(job.who));
   }
   if (jobs.older > 0 && key.empty()) {
-    text += fmt::format("(and {}; pass a KEY to check one)\n", plural(jobs.older, "older job"));
+    text += fmt::format("(and {}{}; pass a KEY to check one)\n",
+                        jobs.older >= kOlderKeysKept ? "at least " : "",
+                        plural(jobs.older, "older job"));
   } else if (jobs.older > 0) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(key), "-", "-", "-");
   }
@@ -103,7 +106,8 @@ int reset_and_report(const std::string& name, const std::string& key) {
   }
   if (key.empty()) {
     const auto& schedule = forgotten->schedule;
-    complain(fmt::format("lock {}: forgot {} finished {}{}", name, forgotten->keys,
+    complain(fmt::format("lock {}: forgot {}{} finished {}{}", name,
+                         forgotten->has_archive ? "more than " : "", forgotten->keys,
                          forgotten->keys == 1 ? "job" : "jobs",
                          schedule ? " and the schedule '" + schedule->text() + "'" : ""));
   } else if (forgotten->keys == 0) {
@@ -199,8 +203,8 @@ constexpr const char* kOnceExamples = R"(examples:
 int once_command(std::span<const std::string> words) {
   CLI::App app(
       "Lists the jobs that `dex-lock run --once` or `--schedule` has completed under the lock "
-      "NAME. A lock stores "
-      "at least 256 keys, with details for the latest 16. If you pass KEY, the exit status is 0 if "
+      "NAME. A key stays done until it is reset, and the latest 16 have details. If you pass KEY, "
+      "the exit status is 0 if "
       "that job is done and 1 otherwise. This command also stores and removes a job's schedule, "
       "and snoozes its alerts.",
       "dex-lock once");

@@ -14,6 +14,7 @@
 #include "cli/text/progress_line.hpp"
 #include "cli/text/pruned_outcomes_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/scheduled_jobs.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/prune.hpp"
 #include "os/duration_text.hpp"
@@ -54,6 +55,17 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
   return text;
 }
 
+std::string key_pruning_text(const PrunePlan& plan, const PruneOptions& options) {
+  return fmt::format(
+      "to remove: {}{}\nto keep:   {} from the last {}, {} of other locks, and the latest keys of "
+      "each lock\n",
+      plural(plan.unused, "done key"),
+      plan.unused == 0 ? ""
+                       : fmt::format(", whose jobs can then run again (locks: {})",
+                                     fmt::join(plan.examples, " ")),
+      plan.recent, duration_text(options.idle), plan.unmatched);
+}
+
 // CLI11 would read a pattern such as [ab] as a list, and [] as no pattern at all. A trailing space,
 // which no lock name has, prevents that.
 std::vector<std::string> with_padded_patterns(std::span<const std::string> words) {
@@ -75,12 +87,13 @@ std::vector<std::string> prune_patterns_in(const CLI::Option& option) {
 }
 
 int prune_locks(PruneOptions options, const std::vector<std::string>& patterns, bool yes,
-                bool dry_run) {
+                bool dry_run, bool of_keys) {
   ProgressLine progress;
   options.on_progress = [&progress](std::size_t done, std::size_t total) {
     progress.show("removing", done, total);
   };
-  const auto pruning = Pruning::prepare(options, patterns);
+  const auto pruning =
+      of_keys ? prepare_done_key_pruning(options, patterns) : Pruning::prepare(options, patterns);
   if (!pruning) {
     return failed_by(pruning.error());
   }
@@ -88,11 +101,14 @@ int prune_locks(PruneOptions options, const std::vector<std::string>& patterns, 
   for (const std::string& warning : plan.warnings) {
     complain(warning);
   }
-  if (const int status = print(prune_plan_text(plan, options)); status != 0 || dry_run) {
+  const std::string text =
+      of_keys ? key_pruning_text(plan, options) : prune_plan_text(plan, options);
+  if (const int status = print(text); status != 0 || dry_run) {
     return status;
   }
   const bool deletes_copies = options.delete_old_copies && plan.servers_with_old_copies > 0;
-  if ((plan.unused > 0 || deletes_copies) && !yes && !is_confirmed("no locks were removed")) {
+  if ((plan.unused > 0 || deletes_copies) && !yes &&
+      !is_confirmed(of_keys ? "no keys were removed" : "no locks were removed")) {
     return static_cast<int>(ExitStatus::usage);
   }
   const auto pruned = (*pruning)->run();
@@ -104,7 +120,7 @@ int prune_locks(PruneOptions options, const std::vector<std::string>& patterns, 
     complain(warning);
   }
   return print(
-      "removed " + plural(pruned->removed, "lock") +
+      "removed " + plural(pruned->removed, of_keys ? "done key" : "lock") +
       (pruned->skipped == 0
            ? "\n"
            : fmt::format("; skipped {} that changed meanwhile or could not be updated on every "
@@ -129,11 +145,14 @@ int prune_command(std::span<const std::string> words) {
   dex-lock prune --dry-run
   # remove the locks under files/ that have not been used for a day
   dex-lock prune 'files/*' --idle 1d --yes
+  # let the jobs of the lock mail run again if they finished over a year ago
+  dex-lock prune mail --done-keys --idle 365d
 )");
   PruneOptions options;
   std::string idle;
   bool yes = false;
   bool dry_run = false;
+  bool of_keys = false;
   const auto* patterns = app.add_option("PATTERN",
                                         "remove only names that match one of these shell patterns, "
                                         "such as 'files/*'; * also matches slashes")
@@ -143,8 +162,12 @@ int prune_command(std::span<const std::string> words) {
   const auto* idle_option =
       app.add_option("--idle", idle, "keep locks that were used within this time (default: 7d)")
           ->type_name("DURATION");
-  app.add_flag("--old-copies", options.delete_old_copies,
-               "also delete the old copies of the locks that reconfigure has kept");
+  auto* old_copies =
+      app.add_flag("--old-copies", options.delete_old_copies,
+                   "also delete the old copies of the locks that reconfigure has kept");
+  app.add_flag("--done-keys", of_keys,
+               "instead of locks, remove their old --once keys, so that those jobs can run again")
+      ->excludes(old_copies);
   app.add_flag("--dry-run", dry_run, "show the plan without changing anything");
   app.add_flag("--yes", yes, "do not ask for confirmation");
   if (const auto status = parse_words(app, with_padded_patterns(words))) {
@@ -161,7 +184,7 @@ int prune_command(std::span<const std::string> words) {
     }
     options.idle = *given;
   }
-  return prune_locks(options, prune_patterns_in(*patterns), yes, dry_run);
+  return prune_locks(options, prune_patterns_in(*patterns), yes, dry_run, of_keys);
 }
 
 }  // namespace dexlock

@@ -105,24 +105,6 @@ start_majority() {
   run -1 dex-lock once migrate step-2
 }
 
-@test "dropping keys is reported, by run and by the Python package" {
-  one_store
-  finish() { # FIRST LAST
-    PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python python3 -B -c 'import dexlock, sys
-for step in range(int(sys.argv[1]), int(sys.argv[2]) + 1):
-    with dexlock.Lock("migrate", once="step-%d" % step):
-        pass' "$@"
-  }
-  run -0 finish 1 320
-  [ "$output" = "" ]
-  run -0 dex-lock run --once step-321 migrate -- true
-  [[ $output == *"lock migrate dropped the keys of its 65 oldest finished jobs"* ]]
-  run -1 dex-lock once migrate step-65
-  run -0 dex-lock once migrate step-66
-  run -0 finish 322 386
-  [[ $output == *"RuntimeWarning: lock migrate dropped the keys"* ]]
-}
-
 @test "a job that survives SIGHUP is done, and one that was asked to terminate is reported as not done" {
   one_store
   write_script job <<'END'

@@ -12,19 +12,6 @@ teardown() {
   place_teardown
 }
 
-@test "an unexpanded --once key gets a warning, even when a quiet run is skipped" {
-  for key in '$(date +%F)' 'v${VERSION}' '$BUILD_ID' '`date`'; do
-    run --separate-stderr -0 dex-lock run --once "$key" report -- echo ran
-    [[ $output == ran && $(grep -c 'looks unexpanded' <<<"$stderr") == 1 ]]
-  done
-  run --separate-stderr -0 dex-lock run --quiet --once '$(date +%F)' report -- echo ran
-  [[ -z $output && $stderr == *'"$(date +%F)" looks unexpanded'* ]]
-  for key in 2026-12-28 'refund $5 (US$)' 'Outer$Inner' 'host$'; do
-    run -0 dex-lock run --once "$key" report -- true
-    [ -z "$output" ]
-  done
-}
-
 @test "a reservation gets a warning if it is local only because nothing is configured" {
   run --separate-stderr -0 dex-lock reserve --quiet --any staging --as ci
   [[ $output == staging && $stderr == *"this reservation is local"*DEXLOCK_LOCAL=1* ]]

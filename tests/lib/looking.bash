@@ -17,6 +17,7 @@ LOOKING=(
   'metrics'
   'once unused'
   'prune --dry-run --idle 0 --yes'
+  'prune --dry-run --done-keys --idle 0 --yes'
   'reconfigure --dry-run --yes'
   'show job'
   'show-lock unused'

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import queue
-import warnings
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from . import _owners
@@ -181,7 +180,7 @@ class Hold:
         self.begin_release()
         try:
             keys = b',"lock":%d%b' % (self._number, encode_keys(self._release_keys()))
-            self.on_released(call_release(self.agent, keys))
+            call_release(self.agent, keys)
         except Error as error:
             self.on_unconfirmed(error)
         else:
@@ -190,7 +189,7 @@ class Hold:
     async def release_async(self) -> None:
         self.begin_release()
         try:
-            self.on_released(await self.call_async("release", **self._release_keys()))
+            await self.call_async("release", **self._release_keys())
         except Error as error:
             self.on_unconfirmed(error)
         else:
@@ -213,11 +212,6 @@ class Hold:
         self.is_in_block = self.may_leave_thread = False
         if self.job_done:
             self.agent.ignore_deadline(self._number)
-
-    def on_released(self, event: Event) -> None:
-        """Passes on the agent's warning that the keys of old jobs were dropped."""
-        if event.get("warning"):
-            warnings.warn(event["warning"], RuntimeWarning)
 
     def on_unconfirmed(self, error: Error) -> None:
         """The release: the lease runs out, and nobody here can do more. But a job may be done once more."""

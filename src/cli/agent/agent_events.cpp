@@ -130,11 +130,6 @@ std::string plain_event(const std::string& event, AgentId id) {
   return event_object(event, id).text();
 }
 
-std::string released_event(AgentId id, const std::string& warning) {
-  return warning.empty() ? plain_event("released", id)
-                         : event_object("released", id).add("warning", warning).text();
-}
-
 std::string held_event(AgentId id, const Lease& lease, const TimeLeft& left) {
   JsonObject tokens;
   for (const auto& [name, token] : lease.tokens()) {

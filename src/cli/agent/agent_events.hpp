@@ -31,7 +31,6 @@ struct TimeLeft {
                                       const std::vector<std::string>& variables);
 // One that says no more than that it is done.
 [[nodiscard]] std::string plain_event(const std::string& event, AgentId id);
-[[nodiscard]] std::string released_event(AgentId id, const std::string& warning);
 [[nodiscard]] std::string held_event(AgentId id, const Lease& lease, const TimeLeft& left);
 [[nodiscard]] std::string waiting_event(AgentId id, const Waiting& waiting);
 [[nodiscard]] std::string remaining_event(AgentId id, const TimeLeft& left);

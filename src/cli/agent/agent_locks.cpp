@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cli/text/dropped_keys_text.hpp"
 #include "client/api/enclosing_holds.hpp"
 #include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
@@ -107,11 +106,6 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   if (request.listens) {
     request.job.on_wanted = [this, id, here = here_](const Wanted& wanted) {
       here([this, id, wanted] { on_wanted(id, wanted); });
-    };
-  }
-  if (!request.job.once.empty()) {
-    request.job.on_keys_dropped = [warning = lock.warning, name = lease.name](std::size_t count) {
-      *warning = dropped_keys_text(name, count);
     };
   }
   const auto done = [this, id](Outcome outcome) { on_acquired(id, std::move(outcome)); };
@@ -309,11 +303,9 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
         limit.least = std::max(limit.least, left_of(*lock->lease).remaining);
       }
     }
-    give_back(request.lock, limit,
-              [this, id, warning = lock->warning](const Result<void>& released) {
-                output_.put(released ? released_event(id, *warning)
-                                     : refused_event(id, released.error()));
-              });
+    give_back(request.lock, limit, [this, id](const Result<void>& released) {
+      output_.put(released ? plain_event("released", id) : refused_event(id, released.error()));
+    });
   }
 }
 

@@ -71,9 +71,7 @@ class AgentLocks {
     std::chrono::milliseconds deadline{};   // as told
     std::chrono::nanoseconds granted_at{};  // This is by boot_time().
     std::string told_wait;
-    std::string early_loss;  // told once it is told that it was held
-    // The library's thread sets this warning before it reports the release.
-    std::shared_ptr<std::string> warning = std::make_shared<std::string>();
+    std::string early_loss;            // told once it is told that it was held
     int calls = 0;                     // Requests that are using the lease...
     std::function<void()> afterwards;  // ... and what waits for their end
   };

@@ -34,18 +34,18 @@ bool has_date_format(std::string_view key) {
 
 }  // namespace
 
-std::optional<std::string> unexpanded_key_warning(std::string_view key) {
-  if (!has_shell_substitution(key) && has_date_format(key)) {
-    return "warning: the --once key " + quoted_text(key) +
-           " looks like a date format, which dex-lock does not expand, so every run after the "
-           "first success will be skipped | use --schedule for a recurring job";
-  }
-  if (!has_shell_substitution(key)) {
+std::optional<std::string> unexpanded_key_error(std::string_view key) {
+  const bool is_for_shell = has_shell_substitution(key);
+  if (!is_for_shell && !has_date_format(key)) {
     return std::nullopt;
   }
-  return "warning: the --once key " + quoted_text(key) +
-         " looks unexpanded, so every run after the first success will be skipped | start dex-lock "
-         "from a shell, such as sh -c '...', and put the key in double quotes";
+  return "the job did not run, because its --once key " + quoted_text(key) + " is done, and " +
+         (is_for_shell ? "looks unexpanded | start dex-lock from a shell, such as sh -c '...', and "
+                         "put the key in double quotes"
+                       : "looks like a date format, which dex-lock does not expand | use "
+                         "--schedule for a recurring job") +
+         " | if the key is meant literally, pass its checksum instead: --once \"$(printf %s "
+         "\"$KEY\"|sha256sum|cut -c1-32)\"";
 }
 
 }  // namespace dexlock

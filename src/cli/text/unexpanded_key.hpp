@@ -1,5 +1,5 @@
 // Recognizes a --once key that a shell was meant to expand. Such a key never changes, so the job
-// would run once and then be skipped indefinitely.
+// would run once and then be skipped indefinitely. A file name can look the same, so it runs once.
 //
 // Threads: any.
 #pragma once
@@ -10,7 +10,8 @@
 
 namespace dexlock {
 
-// Returns a warning if the key contains $(, ${, $NAME in capitals, or a pair of backquotes.
-[[nodiscard]] std::optional<std::string> unexpanded_key_warning(std::string_view key);
+// Returns the error that replaces the skip of a finished job, if its key contains $(, ${, $NAME in
+// capitals, a pair of backquotes or a date format.
+[[nodiscard]] std::optional<std::string> unexpanded_key_error(std::string_view key);
 
 }  // namespace dexlock

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/message_lines.hpp"
+#include "client/admin/archive_admin.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/admin/package_locks.hpp"
 #include "client/ops/record_description.hpp"
@@ -257,11 +258,13 @@ Result<ChangeOutcome> LockMove::take_steps() {
       warn(std::move(text));
     }
   }
+  TRY_ASSIGN(const auto archive,
+             carry_archived_keys(run_.from, run_.to, name_, left, arrived, migration_));
   const bool same_epoch = run_.from.group().epoch == run_.to.group().epoch;
   const std::array<std::pair<MigrationSide*, MigrationSide::Step>, 3> steps{{
       {&run_.to,
        [&](const Record& base, const ReleaseSpec& spec) {
-         return inherit(base, left, same_epoch, migration_, spec.op);
+         return inherit(base, left, same_epoch, migration_, spec.op, archive);
        }},
       {&run_.from, [&](const Record& base,
                        const ReleaseSpec& spec) { return moved(base, left, migration_, spec.op); }},

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "os/name_pattern.hpp"
+#include "protocol/record/key_archive.hpp"
 
 namespace dexlock {
 namespace {
@@ -20,8 +21,12 @@ constexpr std::size_t kScanFaultsMax = 100;
 
 class LockScan {
  public:
-  LockScan(BlockingQueries& queries, const std::string& pattern)
-      : queries_(queries), pattern_(pattern), results_(queries.size()), sources_(queries.size()) {
+  LockScan(BlockingQueries& queries, const std::string& pattern, KeyRecords keys)
+      : queries_(queries),
+        pattern_(pattern),
+        keys_(keys),
+        results_(queries.size()),
+        sources_(queries.size()) {
     for (const std::size_t server : queries_.voters()) {
       sources_[server].after = "";
     }
@@ -138,6 +143,9 @@ class LockScan {
   }
 
   void take(std::size_t server, std::size_t slot, const Pending& listed) {
+    if (keys_ == KeyRecords::hidden && lock_of_archived_key(listed.lock.name)) {
+      return;
+    }
     if (listed.lock.state) {
       show(server, slot, *listed.lock.state, listed.received);
     } else if (!queries_.voter(server)) {
@@ -172,6 +180,7 @@ class LockScan {
 
   BlockingQueries& queries_;
   const std::string& pattern_;
+  KeyRecords keys_;
   std::vector<ServerScan> results_;
   std::vector<Source> sources_;
   std::vector<std::pair<std::string, std::vector<ShownState>>> batch_;
@@ -191,8 +200,8 @@ std::optional<Diagnosis> ServerScan::limit_warning() const {
 }
 
 std::vector<ServerScan> scan_locks(BlockingQueries& queries, const std::string& pattern,
-                                   const LockVisitor& visit) {
-  return LockScan(queries, pattern).run(visit);
+                                   const LockVisitor& visit, KeyRecords keys) {
+  return LockScan(queries, pattern, keys).run(visit);
 }
 
 }  // namespace dexlock

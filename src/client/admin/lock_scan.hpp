@@ -35,10 +35,14 @@ struct ServerScan {
 
 using LockVisitor = std::function<void(const std::string& name, const std::vector<ShownState>&)>;
 
+// The records of finished keys are stored like locks, but reports do not show them.
+enum class KeyRecords { hidden, included };
+
 // Calls `visit` in the order of names for each lock that matches the shell pattern and that at
 // least one server could read. Returns one entry for each configured server.
 [[nodiscard]] std::vector<ServerScan> scan_locks(BlockingQueries& queries,
                                                  const std::string& pattern,
-                                                 const LockVisitor& visit);
+                                                 const LockVisitor& visit,
+                                                 KeyRecords keys = KeyRecords::hidden);
 
 }  // namespace dexlock

@@ -14,6 +14,7 @@
 #include "client/admin/new_names.hpp"
 #include "client/admin/package_locks.hpp"
 #include "client/host/used_groups.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/wire/closed_store.hpp"
 
 namespace dexlock {
@@ -116,8 +117,12 @@ class GroupMove {
 
  private:
   Result<std::vector<std::string>> close_source(const OnPruned& on_pruned) {
-    return close_to_new_names(run_.from.runtime(), run_.from.context(), where_to(migration_),
-                              on_pruned);
+    TRY_ASSIGN(auto names, close_to_new_names(run_.from.runtime(), run_.from.context(),
+                                              where_to(migration_), on_pruned));
+    // The records of finished keys move with their lock.
+    std::erase_if(names,
+                  [](const std::string& name) { return lock_of_archived_key(name).has_value(); });
+    return names;
   }
 
   Result<void> survey() {

@@ -104,6 +104,8 @@ class MigrationSide {
     return look();
   }
 
+  // Requires a successful look().
+  [[nodiscard]] EngineHandle& handle() { return *handle_; }
   [[nodiscard]] const Group& group() const { return *group_; }
   [[nodiscard]] Runtime& runtime() const { return runtime_; }
   [[nodiscard]] const ClientContext& context() const { return context_; }

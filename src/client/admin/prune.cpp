@@ -21,6 +21,7 @@
 #include "client/admin/record_alignment.hpp"
 #include "client/admin/sealed_cleanup.hpp"
 #include "os/name_pattern.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
@@ -213,7 +214,9 @@ class PruneRun final : public Pruning {
     const Record& newest = record_of(*std::ranges::max_element(states, {}, &State::accepted));
     UnusedLock lock = describe_unused(name, states, queries_.size());
     auto stale_tickets = only_stale_tickets(shown, queries_.size());
-    if (!match_patterns(name)) {
+    if (lock_of_archived_key(name) && !is_disposable(newest)) {
+      ++kept_keys_;
+    } else if (!match_patterns(name)) {
       ++plan_.unmatched;
     } else if (!newest.is_free() || !stale_tickets) {
       ++plan_.in_use;
@@ -232,9 +235,10 @@ class PruneRun final : public Pruning {
 
   // Locks that match no pattern are read too, because compact() needs their size.
   Result<void> find_unused() {
-    const auto scans =
-        scan_locks(queries_, "*",
-                   [this](const std::string& name, const auto& shown) { classify(name, shown); });
+    const auto scans = scan_locks(
+        queries_, "*",
+        [this](const std::string& name, const auto& shown) { classify(name, shown); },
+        KeyRecords::included);
     TRY(check_members());
     for (const ServerScan& scan : scans) {
       if (!scan.listed) {
@@ -360,8 +364,8 @@ class PruneRun final : public Pruning {
   Result<void> compact() {
     constexpr std::uint64_t kSpareBytes = 1'000'000;
     constexpr std::uint64_t kOverheadPerLock = 1'024;
-    const std::uint64_t kept =
-        plan_.unmatched + plan_.in_use + plan_.with_state + plan_.recent + pruned_.skipped;
+    const std::uint64_t kept = plan_.unmatched + plan_.in_use + plan_.with_state + plan_.recent +
+                               pruned_.skipped + kept_keys_;
     const std::uint64_t needed = kSpareBytes + 2 * kept_bytes_ + kept * kOverheadPerLock;
     for (const auto& [server, facts] : queries_.facts()) {
       const ConnectionState& one = queries_.server(server);
@@ -394,6 +398,7 @@ class PruneRun final : public Pruning {
   std::vector<SteadyTime> connected_at_;
   std::vector<UnusedLock> unused_;
   std::uint64_t kept_bytes_ = 0;  // This is the size of the kept records, except recent ones.
+  std::uint64_t kept_keys_ = 0;   // The plan does not count the records of finished keys.
   PrunePlan plan_;
   Pruned pruned_;
 };

@@ -10,16 +10,19 @@
 
 #include "base/message_lines.hpp"
 #include "base/try.hpp"
+#include "client/admin/archive_admin.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/host/who_text.hpp"
+#include "client/ops/archived_keys.hpp"
 #include "client/ops/read_record.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/store_schedule.hpp"
 #include "client/ops/stored_value.hpp"
+#include "client/runtime/system_runtime.hpp"
 #include "dexlock/job.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/agreement.hpp"
@@ -58,48 +61,55 @@ constexpr milliseconds kStallLimit{250};
 constexpr milliseconds kUsualReadLimit{10'000};
 constexpr milliseconds kSlowestRead{180'000};
 
+template <class T>
+using StartRead = std::function<OperationHandle(Engine&, Completion<T>)>;
+
 // Returns nothing if the loop stalls. One of the program's callbacks may be waiting for a mutex
 // that the caller holds, so waiting any longer could deadlock.
-std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& shared,
-                                        const std::string& name, milliseconds limit) {
-  const auto promised = std::make_shared<std::promise<Result<Record>>>();
-  auto record = promised->get_future();
-  start_detached<Record>(
-      shared,
-      [name, limit](Engine& engine, Completion<Record> done) {
-        return start_patient_read(engine, name, limit, std::move(done));
-      },
-      [promised](Result<Record> result) { promised->set_value(std::move(result)); });
-  while (record.wait_for(kStallLimit) != std::future_status::ready) {
+template <class T>
+std::optional<Result<T>> read_over(const std::shared_ptr<SharedEngine>& shared,
+                                   const StartRead<T>& start) {
+  const auto promised = std::make_shared<std::promise<Result<T>>>();
+  auto answer = promised->get_future();
+  start_detached<T>(shared, start,
+                    [promised](Result<T> result) { promised->set_value(std::move(result)); });
+  while (answer.wait_for(kStallLimit) != std::future_status::ready) {
     if (!shared->responds_within(kStallLimit)) {
       return std::nullopt;
     }
   }
-  return record.get();
+  return answer.get();
 }
 
-// Uses the connections of the process if it has any.
-Result<Record> read_record(const std::string& name, milliseconds limit, const Client& client) {
+// Uses the connections of the process if it has any. `start` may outlive this call.
+template <class T>
+Result<T> read_for_lock(const std::string& name, milliseconds limit, const Client& client,
+                        const StartRead<T>& start) {
   TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/true));
   if (const auto shared = SharedEngine::for_use(EngineUse::reading, context, false);
       shared && !shared->in_callback()) {
-    if (auto record = read_over(shared, name, limit)) {
-      return std::move(*record);
+    if (auto answer = read_over(shared, start)) {
+      return std::move(*answer);
     }
   }
   return CallEngine(std::move(context), name, {.forms_group = false})
-      .run<Record>([&](Engine& engine, auto done) {
+      .run<T>([&](Engine& engine, auto done) {
         if (limit > kUsualReadLimit) {  // A single reply or login may then use all of it.
           engine.cluster().servers().assume_delay(std::min(limit, kSlowestRead) /
                                                   ReplyDelay::kTolerance);
         }
-        return start_patient_read(engine, name, limit, std::move(done));
+        return start(engine, std::move(done));
       });
 }
 
-Result<void> change_record(const std::string& name, RecordChange change,
-                           const Client& client = default_client()) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
+Result<Record> read_record(const std::string& name, milliseconds limit, const Client& client) {
+  return read_for_lock<Record>(name, limit, client, [name, limit](Engine& engine, auto done) {
+    return start_patient_read(engine, name, limit, std::move(done));
+  });
+}
+
+Result<void> change_record(const std::string& name, RecordChange change) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
   LockEditor editor(call.engine(), name);
   TRY(call.handle().result_of<std::vector<LockHolder>>([&](auto done) { editor.view(done); }));
   // The change would be declined, but proposing it would create a lock with a mistyped name.
@@ -165,8 +175,14 @@ Result<JobList> Client::list_jobs(const std::string& name, const std::string& ke
   }
   if (key.empty()) {
     jobs.older = older_keys(record).size();
-  } else if (jobs.latest.empty() && has_older_key(record, key)) {
+  } else if (jobs.latest.empty() && is_done(record, key)) {
     jobs.older = 1;
+  } else if (const std::string id = key_archive(record).id; jobs.latest.empty() && !id.empty()) {
+    const auto look_up = [name, id, key, limit](Engine& engine, auto done) {
+      return start_archive_lookup(engine, name, id, key, limit, std::move(done));
+    };
+    TRY_ASSIGN(const bool is_archived, read_for_lock<bool>(name, limit, *this, look_up));
+    jobs.older = is_archived ? 1 : 0;
   }
   return jobs;
 }
@@ -178,23 +194,15 @@ Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds lim
 
 static Result<ForgottenJobs> reset_jobs_of(const Client& client, const std::string& name,
                                            const std::string& key) {
-  // A change may be tried again after it has taken effect, so the largest effect counts.
-  const auto removed = std::make_shared<ForgottenJobs>();
-  const auto forget = [=](const Record& base, const ReleaseSpec& as) {
-    const auto keys = [](const Record& one) { return one.done.size() + older_keys(one).size(); };
-    Change change = forget_done(base, key, as.op, as.now);
-    if (change.next) {
-      removed->keys = std::max(removed->keys, keys(base) - keys(*change.next));
-      if (auto schedule = stored_schedule(base); schedule && key.empty()) {
-        removed->schedule = std::move(schedule);
-      }
-    }
-    return change;
-  };
-  const auto forgotten = change_record(name, forget, client);
-  const bool was_never_used = !forgotten && forgotten.error().code == Errc::lease_lost;
-  TRY(was_never_used ? Result<void>() : forgotten);
-  return *removed;
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
+  return reset_finished_keys(call.handle(), name, key);
+}
+
+Result<std::unique_ptr<Pruning>> prepare_done_key_pruning(
+    const PruneOptions& options, const std::vector<std::string>& patterns) {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  const auto runtime = std::make_shared<SystemRuntime>();
+  return prepare_key_pruning(*runtime, context, options, patterns, runtime);
 }
 
 Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key) {

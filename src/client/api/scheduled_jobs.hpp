@@ -5,12 +5,16 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <vector>
 
+#include "client/ops/forgotten_jobs.hpp"
 #include "client/ops/schedule_update.hpp"
 #include "dexlock/error.hpp"
+#include "dexlock/prune.hpp"
 
 namespace dexlock {
 
@@ -35,12 +39,11 @@ void async_store_outcome(const std::string& name, std::uint64_t token, const Job
 // lock has no schedule.
 [[nodiscard]] Result<void> snooze_job(const std::string& name, std::optional<WallTime> until);
 
-struct ForgottenJobs {
-  std::size_t keys = 0;
-  std::optional<StoredSchedule> schedule{};
-};
-
 // Works like forget_jobs(), and returns what it has removed.
 [[nodiscard]] Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key);
+
+// Works like Pruning::prepare(), but for the records of finished keys. See prepare_key_pruning().
+[[nodiscard]] Result<std::unique_ptr<Pruning>> prepare_done_key_pruning(
+    const PruneOptions& options, const std::vector<std::string>& patterns);
 
 }  // namespace dexlock

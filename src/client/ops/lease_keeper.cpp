@@ -67,6 +67,7 @@ void LeaseKeeper::close() {
         });
   }
   takeover_.reset();
+  key_check_.cancel();
   request_.engine.leave(*this);
   renewal_.close();
   local_place_.leave();
@@ -83,7 +84,7 @@ void LeaseKeeper::close() {
 
 bool LeaseKeeper::refers_to_holder() const {
   return request_.options.on_wait || request_.options.on_lost || request_.options.work ||
-         request_.job.on_wanted || request_.job.on_keys_dropped;
+         request_.job.on_wanted;
 }
 
 // A request that may be refused, or may replace or pass others, has to reach the servers immediately.
@@ -129,7 +130,7 @@ void LeaseKeeper::start_driver() {
 }
 
 void LeaseKeeper::ask() {
-  if (request_.is_given_up()) {
+  if (request_.is_given_up() || key_check_.is_running()) {
     return;
   }
   asked_at_ = request_.runtime.steady_now();
@@ -141,6 +142,7 @@ void LeaseKeeper::ask() {
 }
 
 void LeaseKeeper::give_up() {
+  key_check_.cancel();
   if (request_.phase == RequestPhase::starting) {
     request_.phase = RequestPhase::canceled;
   } else if (request_.phase == RequestPhase::acquiring) {
@@ -228,6 +230,7 @@ void LeaseKeeper::on_event(const Event& event) {
 }
 
 void LeaseKeeper::on_granted(const Granted& granted) {
+  key_check_.cancel();
   if (const auto& record = request_.session().record();
       record && replace_.is_superseded_in(*record)) {
     turn_away(replace_.superseded_by(*record->newer));
@@ -255,7 +258,28 @@ void LeaseKeeper::on_renewed() {
   }
 }
 
+// After a slow check, the lease begins with the next renewal.
+void LeaseKeeper::on_key_checked() {
+  if (request_.session().lease_deadline() && renewal_.can_begin_with({})) {
+    begin_lease();
+  }
+}
+
+// Without an error, on_released() requests the lock again.
+void LeaseKeeper::give_back(std::optional<Error> why) {
+  key_check_.cancel();
+  renewal_.close();
+  if (why) {
+    turn_away(std::move(*why));
+  }
+  request_.driver->release();
+}
+
 void LeaseKeeper::begin_lease() {
+  if (!key_check_.lets_job_start()) {
+    return;
+  }
+  key_check_.cancel();
   request_.phase = RequestPhase::holding;
   local_place_.leave();
   renewal_.begin();
@@ -278,6 +302,7 @@ void LeaseKeeper::begin_lease() {
 
 void LeaseKeeper::on_lost(const Lost& lost) {
   const std::string why = renewal_.on_lost(lost);
+  key_check_.cancel();
   if (!request_.was_granted()) {
     // The grant came too late to be used, and the lock is still wanted.
     request_.driver->release();

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "client/ops/key_check.hpp"
 #include "client/ops/lease_release.hpp"
 #include "client/ops/lease_renewal.hpp"
 #include "client/ops/lock_wait.hpp"
@@ -52,6 +53,8 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   void on_event(const Event& event);
   void on_granted(const Granted& granted);
   void on_renewed();
+  void on_key_checked();
+  void give_back(std::optional<Error> why);
   void begin_lease();
   void on_lost(const Lost& lost);
   void on_busy(const Busy& busy);
@@ -75,6 +78,8 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   ReplaceRequest replace_{request_};
   std::optional<Takeover> takeover_;  // It exists in the same phases as the driver.
   LeaseRenewal renewal_{request_};
+  KeyCheck key_check_{request_, wait_, [this] { on_key_checked(); },
+                      [this](std::optional<Error> why) { give_back(std::move(why)); }};
   WriteQueue writes_{request_};
   LeaseRelease release_{request_};
 };

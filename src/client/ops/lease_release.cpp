@@ -4,8 +4,6 @@
 
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/record_description.hpp"
-#include "protocol/record/agreement.hpp"
-#include "protocol/record/job_schedule.hpp"
 
 namespace dexlock {
 namespace {
@@ -52,20 +50,6 @@ class WithdrawalDeadline {
   bool is_contended_ = false;
 };
 
-// Only the holder adds keys, so the newest record it has seen shows what its release will drop.
-std::size_t keys_dropped_by(const Session& session, const std::string& key) {
-  const bool has_states =
-      std::ranges::any_of(session.states(), [](const auto& state) { return state.has_value(); });
-  if (!has_states && !session.record()) {
-    return 0;
-  }
-  Record record = has_states ? newest_record(session) : *session.record();
-  if (parse_due_key(key) && stored_schedule(record)) {
-    return 0;  // An old due time never comes back, so its key is not needed.
-  }
-  return note_done(record, {DoneJob{.key = key, .token = session.token()}});
-}
-
 }  // namespace
 
 bool LeaseRelease::add_caller(TimeLimit limit, Completion<void> done) {
@@ -100,7 +84,6 @@ void LeaseRelease::send(bool job_done) {
   if (!request_.has_driver()) {
     settle({});
   } else if (job_done && !std::exchange(sent_job_done_, true)) {
-    keys_to_drop_ = keys_dropped_by(request_.session(), request_.job.once);
     request_.driver->finish();
   } else {
     request_.driver->release();
@@ -111,10 +94,6 @@ void LeaseRelease::on_released(const Released& released) {
   // After the lease has expired, a waiter may have evicted a holder that had stopped in time.
   const bool was_broken = released.taken_away && request_.was_granted() &&
                           request_.facts->elapsed() < request_.options.timeout;
-  if (const std::size_t dropped = std::exchange(keys_to_drop_, 0);
-      released.done && dropped > 0 && request_.job.on_keys_dropped) {
-    request_.job.on_keys_dropped(dropped);
-  }
   if (sent_job_done_ && !released.done) {
     settle(fail(Errc::lease_lost,
                 "the lock was taken away before the lock servers recorded the job as done, so the "

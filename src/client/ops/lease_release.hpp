@@ -35,7 +35,6 @@ class LeaseRelease {
   std::optional<Result<void>> outcome_;
   bool queued_job_done_ = false;  // The release that waits for admission records the job as done.
   bool sent_job_done_ = false;
-  std::size_t keys_to_drop_ = 0;  // Recording the job drops this many old keys.
 };
 
 }  // namespace dexlock

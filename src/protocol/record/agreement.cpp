@@ -9,6 +9,7 @@
 #include "base/escape.hpp"
 #include "protocol/record/annotations.hpp"
 #include "protocol/record/job_schedule.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_extensions.hpp"
@@ -33,6 +34,10 @@ Change noted(const Record& base, Boxed<Plea> Record::*place, Plea plea, Epoch ep
   return Change::write_if_room(std::move(next));
 }
 
+bool is_too_long(const Record& record) {
+  return record_text(record).size() + kIdBytesMax > kRecordBytesMax;
+}
+
 }  // namespace
 
 const DoneJob* done_job(const Record& record, std::string_view key) {
@@ -41,11 +46,11 @@ const DoneJob* done_job(const Record& record, std::string_view key) {
 }
 
 bool is_done(const Record& record, std::string_view key) {
-  return done_job(record, key) != nullptr || has_older_key(record, key);
+  return done_job(record, key) != nullptr || has_older_key(record, key) ||
+         is_past_due_time(record, key);
 }
 
-std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
-                      const std::vector<std::string>& older) {
+void note_done(Record& record, std::vector<DoneJob> jobs) {
   std::ranges::move(std::exchange(record.done, {}), std::back_inserter(jobs));
   std::ranges::sort(jobs, std::ranges::greater(), &DoneJob::token);
   std::set<std::string> seen;
@@ -63,22 +68,19 @@ std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
   }
   const auto is_new = [&](const std::string& hash) { return seen.insert(hash).second; };
   std::ranges::copy_if(older_keys(record), std::back_inserter(hashes), is_new);
-  std::ranges::copy_if(older, std::back_inserter(hashes), is_new);
-  const std::size_t wanted = hashes.size();
-  if (wanted > kOlderKeysMax) {
-    hashes.resize(kOlderKeysKept);
-  }
   set_older_keys(record, hashes);
+  // A record that is almost full gives up the details of its jobs, but keeps their keys.
+  while (record.done.size() > 1 && !hashes.empty() &&
+         (record.schedule.is_present() ? !has_room_for_grant(record) : is_too_long(record))) {
+    hashes.insert(hashes.begin(), job_key_hash(record.done.back().key));
+    record.done.pop_back();
+    set_older_keys(record, hashes);
+  }
   // Only fields from a later version can leave too little room. A release must succeed even then.
-  // The limit on the hashes does not allow for a schedule, so that needs room for the next grant.
-  const bool is_scheduled = stored_schedule(record).has_value();
-  while (!hashes.empty() &&
-         (is_scheduled ? !has_room_for_grant(record)
-                       : record_text(record).size() + kIdBytesMax > kRecordBytesMax)) {
+  while (!hashes.empty() && is_too_long(record)) {
     hashes.pop_back();
     set_older_keys(record, hashes);
   }
-  return wanted - hashes.size();
 }
 
 void note_outcome(Record& record, FencingToken token, JobOutcome outcome) {
@@ -110,6 +112,12 @@ Change forget_done(const Record& base, std::string_view key, const OpId& op, Wal
   if (is_state_in_transit(base)) {
     return Change::decline(Declined::gate_closed);
   }
+  if (is_past_due_time(base, key)) {
+    return Change::decline(Declined::used_up);
+  }
+  if (key.empty()) {
+    set_key_archive(next, {});
+  }
   std::erase_if(next.done, [&](const DoneJob& job) { return key.empty() || job.key == key; });
   std::vector<std::string> hashes = key.empty() ? std::vector<std::string>() : older_keys(base);
   std::erase(hashes, job_key_hash(key));
@@ -118,7 +126,8 @@ Change forget_done(const Record& base, std::string_view key, const OpId& op, Wal
   if (key.empty()) {
     set_schedule(next, std::nullopt);
   }
-  if (next == base) {
+  // The reset of an archived key counts as a change, so that a migration makes a new copy.
+  if (next == base && key_archive(base).id.empty()) {
     return base.op.text.empty() ? Change::decline(Declined::not_held) : Change::write(base);
   }
   next.op = op;

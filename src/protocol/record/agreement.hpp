@@ -16,20 +16,20 @@ namespace dexlock {
 // Returns the entry of the job `key`, or null if it is not among the latest kDoneJobsMax.
 [[nodiscard]] const DoneJob* done_job(const Record& record, std::string_view key);
 
-// Returns true if the job is among the latest ones or among the older keys (older_keys.hpp).
+// Returns true if the job is among the latest ones or the older keys (older_keys.hpp), or if it is
+// a past due time. Otherwise it may still be in the lock's archive (key_archive.hpp).
 [[nodiscard]] bool is_done(const Record& record, std::string_view key);
 
-// Adds `jobs`, and the hashes `older` of jobs that finished earlier. Returns how many of the oldest
-// keys were dropped to make room. A holder records its own job in the change that releases the
-// lock, so a job whose holder died does not count as done.
-std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
-                      const std::vector<std::string>& older = {});
+// Adds `jobs`. A holder records its own job in the change that releases the lock, so a job whose
+// holder died does not count as done.
+void note_done(Record& record, std::vector<DoneJob> jobs);
 
 // Stores how the run with `token` ended. A release must always succeed, so a record that is almost
 // full keeps its previous outcome.
 void note_outcome(Record& record, FencingToken token, JobOutcome outcome);
 
-// From now on `key` is not done; if it is empty, no job is, and the schedule is removed.
+// From now on `key` is not done; if it is empty, no job is, and the schedule is removed. The
+// caller resets a single key in the archive too. Declines with used_up if it is a past due time.
 [[nodiscard]] Change forget_done(const Record& base, std::string_view key, const OpId& op,
                                  WallTime now = kWallTimeMax);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/escape.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/record_fields.hpp"
 #include "protocol/record/reservation.hpp"
 
@@ -150,7 +151,7 @@ Change leave(const Record& base, const Migration& migration, const OpId& op) {
 }
 
 Change inherit(const Record& base, const Record& old, bool same_epoch, const Migration& migration,
-               const OpId& op) {
+               const OpId& op, const std::string& archive) {
   if (base.version > kRecordVersion || old.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
@@ -166,6 +167,9 @@ Change inherit(const Record& base, const Record& old, bool same_epoch, const Mig
     Record own = keeps_own_state(migration) ? base : without_state(base);
     own.newer = base.newer;  // A deployment may already be waiting on the new side.
     next = with_state_of(own, old);
+    if (!archive.empty()) {
+      set_key_archive(next, {.id = archive, .done_until = key_archive(next).done_until});
+    }
   }
   if (same_epoch) {
     next.count = std::max(base.count, old.count);

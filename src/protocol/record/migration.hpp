@@ -92,8 +92,10 @@ enum class MigrationStage { none, leaving, moved, arriving };
 // continues above its tokens. Declines with held if either side has a holder, or if the copy would
 // change a record that has been written since `target_op`.
 // Requires: the epoch of the new side is not below that of the old one; `same_epoch`: nor above.
+// `archive`, if it is not empty, has all finished keys of both sides that the copy does not list.
 [[nodiscard]] Change inherit(const Record& base, const Record& old, bool same_epoch,
-                             const Migration& migration, const OpId& op);
+                             const Migration& migration, const OpId& op,
+                             const std::string& archive = {});
 
 // 4. The old side has moved, if it is still as it was inherited: `old`. Declines: held.
 [[nodiscard]] Change moved(const Record& base, const Record& old, const Migration& migration,

@@ -4,11 +4,10 @@
 
 #include "base/random.hpp"
 #include "protocol/record/extra_texts.hpp"
+#include "protocol/record/key_archive.hpp"
 
 namespace dexlock {
 namespace {
-
-constexpr std::size_t kKeyHashBytes = 10;
 
 // Returns an empty string if the field is missing or malformed.
 std::string_view joined_older_keys(const Record& record) {
@@ -64,7 +63,7 @@ std::vector<std::string> older_keys(const Record& record) {
 }
 
 void set_older_keys(Record& record, const std::vector<std::string>& hashes) {
-  if (hashes.empty()) {
+  if (hashes.empty() && key_archive(record) == KeyArchive()) {
     erase_extra(record, &Record::older_jobs);
   } else {
     set_extra(record, &Record::older_jobs, hashes);

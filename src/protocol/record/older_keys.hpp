@@ -16,9 +16,9 @@ namespace dexlock {
 
 // This many hashes fit next to the largest record that an exclusive lock can otherwise have.
 inline constexpr std::size_t kOlderKeysMax = 304;
-// A full list is cut to this length. Dropping keys in batches means that a nightly job is warned
-// every two months instead of every night.
+// Versions up to 0.8.0 cut a longer list to this length. Later ones keep more (key_archive.hpp).
 inline constexpr std::size_t kOlderKeysKept = 240;
+inline constexpr std::size_t kKeyHashBytes = 10;
 
 // Returns 60 bits as ten characters. The function is part of the stored format.
 [[nodiscard]] std::string job_key_hash(std::string_view key);
@@ -30,7 +30,7 @@ inline constexpr std::size_t kOlderKeysKept = 240;
 // Returns the hashes, newest first. A malformed field counts as empty.
 [[nodiscard]] std::vector<std::string> older_keys(const Record& record);
 
-// Replaces the hashes. An empty list removes the field.
+// Replaces the hashes. An empty list removes the field, unless the lock has an archive.
 void set_older_keys(Record& record, const std::vector<std::string>& hashes);
 
 [[nodiscard]] bool has_older_key(const Record& record, std::string_view key);

@@ -9,6 +9,7 @@
 #include "base/quoted_text.hpp"
 #include "protocol/record/change.hpp"
 #include "protocol/record/job_schedule.hpp"
+#include "protocol/record/key_archive.hpp"
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_extensions.hpp"
 #include "protocol/record/replacement.hpp"
@@ -27,16 +28,12 @@ std::vector<std::string> all_job_hashes(const Record& record) {
   return hashes;
 }
 
-std::vector<std::string> jobs_only_in(const Record& one, const Record& other) {
-  const auto theirs = all_job_hashes(other);
-  const std::set<std::string> known(theirs.begin(), theirs.end());
-  auto hashes = all_job_hashes(one);
-  std::erase_if(hashes, [&known](const std::string& hash) { return known.contains(hash); });
-  return hashes;
-}
-
 // The jobs of `own` count as the oldest ones, so they never displace a job of `record`.
 void append_own_jobs(Record& record, const Record& own) {
+  const KeyArchive carried = key_archive(record);
+  const KeyArchive kept = key_archive(own);
+  set_key_archive(record, {.id = carried.id.empty() ? kept.id : carried.id,
+                           .done_until = std::max(carried.done_until, kept.done_until)});
   auto older = older_keys(record);
   for (const std::string& hash : jobs_only_in(own, record)) {
     if (older.size() >= kOlderKeysMax || !has_room_for_grant(record)) {
@@ -68,6 +65,14 @@ bool has_text(FencingToken token, const ClientId& client, const std::string& who
 }
 
 }  // namespace
+
+std::vector<std::string> jobs_only_in(const Record& one, const Record& other) {
+  const auto theirs = all_job_hashes(other);
+  const std::set<std::string> known(theirs.begin(), theirs.end());
+  auto hashes = all_job_hashes(one);
+  std::erase_if(hashes, [&known](const std::string& hash) { return known.contains(hash); });
+  return hashes;
+}
 
 // The token floor stands in for the count. The release requests, the last run, the capacity, the
 // annotations and the run log are not worth keeping a record for. An order number in `newer` is.
@@ -183,14 +188,10 @@ std::vector<std::string> own_state_warnings(const std::string& name, const Recor
          (source.data_token.value != 0 ? "; the value from the old servers replaces it"
                                        : "; it stays, because the old servers have no value"));
   }
-  if (const std::size_t kept = jobs_only_in(next, source).size(); kept > 0) {
+  if (const std::size_t kept = jobs_only_in(target, source).size(); kept > 0) {
     warn("finished jobs of their own (" + std::to_string(kept) +
          "), which still count as done; to let one run again, use dex-lock once " + name +
          " KEY --reset");
-  }
-  if (const std::size_t lost = jobs_only_in(target, next).size(); lost > 0) {
-    warn("finished jobs for which there is no room (" + std::to_string(lost) +
-         "); these jobs can run again");
   }
   if (has_order_number(target) &&
       (!has_order_number(source) || order_of(*newer)->number > order_of(*source.newer)->number)) {

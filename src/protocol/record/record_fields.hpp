@@ -34,6 +34,9 @@ namespace dexlock {
 // Returns true if a move would carry the same state from both records.
 [[nodiscard]] bool has_same_state(const Record& one, const Record& other);
 
+// Returns the hashes of the finished jobs that `one` lists and `other` does not, newest first.
+[[nodiscard]] std::vector<std::string> jobs_only_in(const Record& one, const Record& other);
+
 // Returns one sentence for each part of the state of `target` that with_state_of() replaces or
 // keeps, and that could surprise the operator.
 [[nodiscard]] std::vector<std::string> own_state_warnings(const std::string& name,

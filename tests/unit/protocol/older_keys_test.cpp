@@ -16,26 +16,24 @@ namespace {
 
 std::string step_key(std::uint64_t step) { return "step-" + std::to_string(step); }
 
-std::size_t finish_step(Record& record, std::uint64_t step) {
-  return note_done(record, {DoneJob{.key = step_key(step), .token = {step}, .who = "ann"}});
+void finish_step(Record& record, std::uint64_t step) {
+  note_done(record, {DoneJob{.key = step_key(step), .token = {step}, .who = "ann"}});
 }
 
 Record after_steps(std::uint64_t steps) {
   Record record{.count = steps, .op = {"release"}};
   for (std::uint64_t step = 1; step <= steps; ++step) {
-    EXPECT_EQ(finish_step(record, step), 0U);
+    finish_step(record, step);
   }
   return record;
 }
 
 TEST(OlderKeys, HaveAHashThatNeverChanges) { EXPECT_EQ(job_key_hash("step-1"), "d/QkGSvuAV"); }
 
-TEST(OlderKeys, AreDroppedInBatchesAndLeaveAtLeast256) {
-  Record record = after_steps(320);
-  EXPECT_TRUE(is_done(record, step_key(1)));
-  EXPECT_EQ(finish_step(record, 321), 65U);
-  for (std::uint64_t step = 1; step <= 330; ++step) {
-    EXPECT_EQ(is_done(record, step_key(step)), step > 321 - 256 && step <= 321) << step;
+TEST(OlderKeys, AreNotDroppedByARelease) {
+  const Record record = after_steps(330);
+  for (std::uint64_t step = 1; step <= 331; ++step) {
+    EXPECT_EQ(is_done(record, step_key(step)), step <= 330) << step;
   }
 }
 
@@ -62,7 +60,10 @@ TEST(OlderKeys, MakeRoomForFieldsOfLaterVersions) {
   Record record = after_steps(100);
   const std::size_t room = kRecordBytesMax - record_text(record).size();
   record.later_fields.push_back("x=" + std::string(room - 3, 'x'));
-  EXPECT_GT(finish_step(record, 101), 0U);
+  finish_step(record, 101);
+  EXPECT_LT(record.done.size(), kDoneJobsMax);
+  EXPECT_TRUE(is_done(record, step_key(1)));
+  EXPECT_TRUE(is_done(record, step_key(86)));
   EXPECT_TRUE(can_be_read_back(record));
 }
 
@@ -91,11 +92,10 @@ TEST(OlderKeys, FitTheLargestRecordThatReleasedVersionsAccept) {
                 .next;
   record.gate = {GateState::moved, note};
   for (std::uint64_t step = 100; step < 420; ++step) {
-    ASSERT_EQ(note_done(record, {DoneJob{.key = std::string(97, 'k') + std::to_string(step),
-                                         .token = {kLongNumber + step},
-                                         .at = kLongNumber,
-                                         .who = who}}),
-              0U);
+    note_done(record, {DoneJob{.key = std::string(97, 'k') + std::to_string(step),
+                               .token = {kLongNumber + step},
+                               .at = kLongNumber,
+                               .who = who}});
   }
   const std::string text = record_text(record);
   EXPECT_LE(text.size(), 12'288U);

@@ -68,7 +68,7 @@ TEST(CarriedState, ALockReturnsExactlyAsItLeftTheOtherGroup) {
 TEST(CarriedState, ARehearsalDisplacesNothing) {
   Record a = after_jobs({}, "real", 300);
   Record b = with_order(after_jobs({}, "trial", 400), 999);
-  EXPECT_EQ(own_state_warnings("x", b, a).size(), 5U);
+  EXPECT_EQ(own_state_warnings("x", b, a).size(), 4U);
   move_lock(a, b, kAToB);
   EXPECT_EQ(b.count, 400U);
   EXPECT_EQ(b.data, "real300");
