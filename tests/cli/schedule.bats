@@ -277,8 +277,6 @@ hourly_at() { # TIME COMMAND [OPTION]...
 }
 
 @test "likely mistakes are explained" {
-  run -0 dex-lock run --once %F job -- true
-  [[ $output == *'looks like a date format'* ]]
   printf '#!/bin/sh\r\ntrue\r\n' >bin/windows
   chmod +x bin/windows
   run -127 dex-lock run job -- windows

@@ -26,7 +26,6 @@
 #include "cli/run/waiting.hpp"
 #include "cli/run/withdrawal.hpp"
 #include "cli/text/complain.hpp"
-#include "cli/text/dropped_keys_text.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "cli/text/unexpanded_key.hpp"
 #include "client/api/server_condition.hpp"
@@ -175,11 +174,6 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   if (!options.hooks.on_wanted.empty() || options.job.replace || options.job.replaceable) {
     options.job.on_wanted = wanted.listener();
   }
-  if (!options.job.once.empty()) {
-    options.job.on_keys_dropped = [name = options.lease.name](std::size_t count) {
-      complain_at_once(dropped_keys_text(name, count));
-    };
-  }
   ScheduledStart start(options, signals);
   std::optional<Acquired> result = start.acquire();
   for (; !result; result = start.acquire()) {
@@ -197,6 +191,10 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     return W_EXITCODE(0, *acquired.signal);
   }
   if (!acquired.lease) {
+    if (auto why = unexpanded_key_error(options.job.once);
+        why && acquired.lease.error().code == Errc::done_already) {
+      acquired.lease.error() = {Errc::bad_argument, std::move(*why)};
+    }
     const int status = report_refusal(options, acquired, start);
     wait_for_withdrawal(signals, options.quiet);
     return W_EXITCODE(status, 0);
@@ -246,9 +244,6 @@ int run_command(std::span<const std::string> words) {
   options.job.started = std::chrono::steady_clock::now();  // The time of --before counts too.
   if (const auto status = read_run_options(words, options)) {
     return *status;
-  }
-  if (const auto warning = unexpanded_key_warning(options.job.once)) {
-    complain_at_once(*warning);
   }
   if (options.explain) {
     explain(options);

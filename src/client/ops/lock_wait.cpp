@@ -192,6 +192,12 @@ void LockWait::set_limit(std::chrono::milliseconds limit) {
   }
 }
 
+void LockWait::pause_limit() {
+  paused_limit_ = is_in_last_try_ ? request_.runtime.steady_now() : limit_timer_.expiry();
+  limit_timer_.cancel();
+  outcome_->cancel_expiry();
+}
+
 void LockWait::on_limit() {
   if (!is_pending()) {
     return;

@@ -34,6 +34,9 @@ class LockWait {
 
   // Replaces the time limit. The new one counts from now.
   void set_limit(std::chrono::milliseconds limit);
+  // The limit does not run out between these two calls.
+  void pause_limit();
+  void resume_limit() { limit_timer_.set(paused_limit_); }
   // A single try without a limit of its own gets one, which applies until on_admitted().
   void limit_single_try();
   void on_admitted();
@@ -70,6 +73,7 @@ class LockWait {
   std::optional<PendingOutcome> outcome_;
   std::shared_ptr<PendingOutcome> verified_refusal_;
   SteadyTime started_at_;
+  SteadyTime paused_limit_;
   SteadyTime first_refusal_{};  // These two describe the latest series of refusals.
   SteadyTime last_refusal_ = SteadyTime::min();
   std::string reason_;
