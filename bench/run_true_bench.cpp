@@ -49,7 +49,8 @@ Milliseconds synced_writes(int file) {
 void measure(const std::string& dex_lock, const std::filesystem::path& directory, int rounds) {
   std::filesystem::create_directories(directory / "commits");
   ::unsetenv("DEXLOCK_CONF");
-  ::setenv("XDG_CONFIG_HOME", (directory / "no-config").c_str(), 1);
+  ::unsetenv("DEXLOCK_SERVERS");
+  ::setenv("DEXLOCK_LOCAL", "1", 1);
   ::setenv("DEXLOCK_STATE", (directory / "state").c_str(), 1);
   const auto env = LmdbEnv::open({.directory = directory / "commits"});
   const int file = ::open((directory / "pages").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);

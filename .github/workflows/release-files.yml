@@ -41,7 +41,7 @@ jobs:
       - name: Install the archive and take a lock
         run: |
           tar -xzf build/dist/dex-lock-*-linux-x86_64.tar.gz -C /usr/local --strip-components=1
-          dex-lock run --try release -- true
+          DEXLOCK_LOCAL=1 dex-lock run --try release -- true
       - uses: actions/upload-artifact@v4
         with:
           name: release-files

@@ -117,7 +117,7 @@ class DEXLOCK_API Client {
                                               const ClientOptions::Text& group);
 
   // Takes the settings from the environment and the configuration files instead. If they name no
-  // servers, the locks are local. Calls without a Client, such as Lease::acquire(), share its
+  // servers, the call fails. Calls without a Client, such as Lease::acquire(), share its
   // connections.
   [[nodiscard]] static Result<Client> connect();
 

@@ -276,12 +276,6 @@ int reserve_command(std::span<const std::string> words) {
   const auto [reservation, signal] = wait_for_reservation(arguments);
   static_cast<void>(Lease::wait_for_background(kCloseLimit));
   if (reservation) {
-    if (is_silently_local()) {
-      complain(
-          "warning: no lock servers are configured, so this reservation is local to this user on "
-          "this machine | to keep other hosts out, configure lock servers; if a local reservation "
-          "is what you want, set DEXLOCK_LOCAL=1");
-    }
     if (!arguments.quiet && !arguments.json) {
       complain(reservation->name + " is " + unbroken(reservation_text(*reservation)));
     }

@@ -77,14 +77,16 @@ serve_archive() {
   url=$(grep -o 'http://.*/' web.out)release.tar.gz checksum=$(sha256sum release.tar.gz | cut -c-64)
 }
 
-# Runs COMMAND once for each way to select local locks.
+# Runs COMMAND without a configuration, and once for each way to select local locks.
 refuses_local_locks() { # COMMAND...
   local setting
   one_store
-  for setting in NOTHING=1 DEXLOCK_LOCAL=1 "DEXLOCK_CONF=$PLACE/conf" "DEXLOCK_SERVERS=\"DIR:$PLACE/d\"" \
+  run ! env -u DEXLOCK_CONF "$@"
+  # shellcheck disable=SC2154  # bats sets it.
+  [[ $output == *'no lock servers are configured'* ]]
+  for setting in DEXLOCK_LOCAL=1 "DEXLOCK_CONF=$PLACE/conf" "DEXLOCK_SERVERS=\"DIR:$PLACE/d\"" \
     "DEXLOCK_SERVERS=unix:$PLACE/a.sock dir:$PLACE/e dir:$PLACE/f"; do
     run -1 env -u DEXLOCK_CONF "$setting" "$@"
-    # shellcheck disable=SC2154  # bats sets it.
     [[ $output == *'local locks and dir: stores do not keep other runners out'* ]]
   done
 }

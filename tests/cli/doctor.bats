@@ -31,6 +31,7 @@ faked() {
 
 @test "this machine's own store: fine, with the time of a commit, and what is tolerated" {
   needs_linux "every guarantee"
+  local_locks
   get-lock --owner me job 30
   run -0 doctor
   run -1 grep -v '^ok ' <<<"$output"

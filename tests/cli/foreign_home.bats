@@ -41,9 +41,10 @@ job_with() {
 
 @test "the job runs, with a state directory of its own, if the locks are named in full" {
   install -D -m 644 <(echo "dir:$SHARED/own/store") "$SHARED/conf/lock_servers"
-  for setting in DEXLOCK_SERVERS="dir:$SHARED/own/store" DEXLOCK_CONF="$SHARED/conf" DEXLOCK_LOCAL=1; do
+  for setting in DEXLOCK_SERVERS="dir:$SHARED/own/store" DEXLOCK_CONF="$SHARED/conf"; do
     run -0 job_with "$setting"
     [ "$output" = ran ]
   done
+  run -0 job_with DEXLOCK_LOCAL=1 DEXLOCK_STATE="$SHARED/own/state"
   compgen -G "$SHARED/tmp/dex-lock-65533/*/state"
 }

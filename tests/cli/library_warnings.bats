@@ -1,11 +1,10 @@
-# The C++, Python and Node.js libraries warn if their locks may not be the expected ones, and never move them.
+# The C++, Python and Node.js libraries refuse or warn if their locks may not be the expected ones.
 # bats file_tags=plain
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/postgresql.bash
 
 BINDINGS=$BATS_TEST_DIRNAME/../../bindings
-LOCAL="no lock servers are configured, so this program's locks are local"
 
 setup_file() {
   local flags
@@ -58,22 +57,16 @@ printed_once() {
   [ "$(grep -cF "$1" <<<"$output")" = 1 ]
 }
 
-@test "each library warns once that its locks are local because nothing is configured" {
+@test "each library fails if nothing is configured" {
+  empty_home
   for program in in_cpp in_python in_node; do
-    run -0 "$program" a b
-    printed_once "$LOCAL"
+    run ! "$program" a
+    [[ $output == *"no lock servers are configured"*DEXLOCK_LOCAL=1* ]]
     run -0 "$program" DEXLOCK_LOCAL=1 a
     [ -z "$output" ]
     run -0 "$program" DEXLOCK_STATE="$PLACE/other" DEXLOCK_SERVERS="dir:$PLACE/shared" a
     [ -z "$output" ]
   done
-}
-
-@test "commands take local locks without the libraries' warning" {
-  run -0 sh -ec 'dex-lock run a -- true; get-lock --owner me a'
-  [ -z "$output" ]
-  run -0 dex-lock agent <<<'{"id":1,"do":"acquire","name":"b"}'
-  [[ $output != *warning* ]]
 }
 
 @test "Python and Node.js name a variable that changes after their first call, and keep their locks" {
@@ -100,20 +93,20 @@ printed_once() {
   done
 }
 
-@test "a C++ program names the ignored list of its installation, and keeps its locks" {
-  local ignored="ignores $INSTALLED/conf/lock_servers"
+@test "a C++ program is refused if it ignores a list of its installation that selects other locks" {
+  empty_home
   mkdir -p "$INSTALLED/conf" "$HOME/.config/dex-lock"
   echo "dir:$PLACE/listed" >"$INSTALLED/conf/lock_servers"
-  run -0 in_cpp a b
-  printed_once "$ignored"
-  [[ $output == *"its locks are local"*"DEXLOCK_CONF=$INSTALLED/conf"* && ! -e listed ]]
+  run ! in_cpp a
+  [[ $output == *"ignores $INSTALLED/conf/lock_servers"*"DEXLOCK_CONF=$INSTALLED/conf"* ]]
   run -0 in_cpp DEXLOCK_LOCAL=1 a
   [ -z "$output" ]
 
   echo "dir:$PLACE/own" >"$HOME/.config/dex-lock/lock_servers"
-  run -0 in_cpp a
-  printed_once "$ignored"
-  [[ -e own && ! -e listed ]]
+  run ! in_cpp a
+  [[ $output == *"ignores its installation's $INSTALLED/conf"*"DEXLOCK_CONF=$INSTALLED/conf"* && ! -e listed ]]
+  run -0 in_cpp DEXLOCK_CONF="$INSTALLED/conf" a
+  [ -z "$output" ]
   run -0 in_cpp DEXLOCK_SERVERS="dir:$PLACE/own" a
   [ -z "$output" ]
   cp "$HOME/.config/dex-lock/lock_servers" "$INSTALLED/conf"

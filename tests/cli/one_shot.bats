@@ -60,6 +60,7 @@ silent() {
 }
 
 @test "--verbose and the variable verbose make them say what happens, on stderr" {
+  local_locks
   for how in option variable; do
     if [ "$how" = option ]; then
       say() { "$@" --verbose; }
@@ -68,7 +69,7 @@ silent() {
     fi
     run --separate-stderr -0 say init-lock "$how"
     [ -z "$output" ]
-    [[ $stderr == *"no lock servers are configured"* ]]
+    [[ $stderr == *"because DEXLOCK_LOCAL is set"* ]]
     run --separate-stderr -0 say get-lock "$how"
     [ -z "$output" ]
     [[ $stderr == *"held with token 1"* ]]
@@ -122,9 +123,10 @@ silent() {
   run -1 get-lock --owner a x
 }
 
-@test "init-lock says which store serves when nothing is configured" {
+@test "init-lock says where the local locks are" {
+  local_locks
   run -0 init-lock --verbose
-  [[ $output == *"no lock servers are configured"*"$DEXLOCK_STATE/store"* ]]
+  [[ $output == *"because DEXLOCK_LOCAL is set"*"$DEXLOCK_STATE/store"* ]]
 }
 
 @test "show-lock shows the holder on the server and what this owner believes" {

@@ -22,7 +22,7 @@ as_app() {
   unshare --pid --fork --mount-proc sh -ec 'mount --bind . /mnt; cd /mnt; mount --bind etc /etc; mount --bind tmp /var/tmp
     mount --bind shm /dev/shm; "$@"; exit' machine unshare --mount sh -ec 'eval "$1"; shift; exec "$@"' service "$1" \
     setpriv --reuid 54321 --regid 54321 --clear-groups env -i HOME=/mnt/homes/app INVOCATION_ID=1 PATH=/usr/bin:/bin \
-    program/bin/dex-lock "${@:2}"
+    DEXLOCK_LOCAL="${DEXLOCK_LOCAL-}" program/bin/dex-lock "${@:2}"
 }
 
 READ_ONLY='mount --bind -o ro homes homes'
@@ -40,13 +40,32 @@ EMPTY='mount -t tmpfs -o ro,mode=755 none homes'
 }
 
 @test "without servers, such a service names a setting, and never takes a separate lock silently" {
+  local mount
+  for mount in "$INACCESSIBLE" "$EMPTY"; do
+    run -125 as_app "$mount" run job -- true
+    [[ $output == *"cannot see /mnt/homes/app/.config/dex-lock (ProtectHome=)"*"ProtectHome=read-only"* ]]
+  done
+  local_locks
   as_app true run job -- true
   run -125 as_app "$READ_ONLY" run job -- true
   [[ $output == *"add ReadWritePaths=/mnt/homes/app/.local/state/dex-lock to the unit"* ]]
   run -0 as_app true run job -- printenv DEXLOCK_TOKEN
   [ "$output" = 2 ]
-  run -125 as_app "$INACCESSIBLE" run job -- true
-  [[ $output == *"cannot see the home directory (ProtectHome=)"*"ProtectHome=read-only"* ]]
-  run -0 as_app "$EMPTY" run job -- true
-  [[ $output == *"warning: this service cannot see the home directory"* ]]
+  for mount in "$INACCESSIBLE" "$EMPTY"; do
+    run -125 as_app "$mount" run job -- true
+    [[ $output == *"cannot store local locks"*"set DEXLOCK_STATE"* ]]
+  done
+  [ -z "$(find tmp shm -name store)" ]
+}
+
+@test "a local store that is already in /var/tmp still opens" {
+  local mount
+  local_locks
+  as_app true run job -- true
+  mv homes/app/.local/state/dex-lock/* tmp/dex-lock-54321/
+  for mount in "$EMPTY" true; do
+    as_app "$mount" run job -- true
+  done
+  run -0 as_app true run job -- printenv DEXLOCK_TOKEN
+  [ "$output" = 4 ]
 }

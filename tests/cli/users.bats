@@ -83,7 +83,7 @@ END
   [[ $stderr == *"Permission denied"* ]]
 }
 
-@test "commands and doctor warn if the user's list hides the system's, unless both have led to one group" {
+@test "the user's list may hide the system's only if both lead to one group" {
   [ "$EUID" -eq 0 ] || skip "needs root"
   unshare --mount true || skip "needs a mount namespace"
   mkdir -p home/.config/dex-lock etc/dex-lock
@@ -93,15 +93,9 @@ END
   write_script session <<'END'
 mount --bind etc /etc && exec "$@"
 END
-  local warning="/etc/dex-lock is ignored because $PWD/home/.config/dex-lock comes first"
-  run -0 --separate-stderr unshare --mount session dex-lock run job -- true
-  [[ $stderr == *"warning: $warning"* ]]
-  run unshare --mount session dex-lock doctor --clock-time 1
-  [ "$(grep -c "$warning" <<<"$output")" = 1 ]
-  [[ $output == *"warn  configuration: $warning"* ]]
-
+  run -125 unshare --mount session dex-lock run job -- true
+  [[ $output == *"/etc/dex-lock is ignored because $PWD/home/.config/dex-lock comes first"* ]]
   ln -s trial real
-  DEXLOCK_CONF=$PWD/etc/dex-lock dex-lock run job -- true
   run -0 --separate-stderr unshare --mount session dex-lock run job -- true
   [ -z "$stderr" ]
 }

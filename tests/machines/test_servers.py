@@ -177,8 +177,11 @@ class Servers(Lab):
         status, output = guest.attempt("timeout 60 dex-lock serve --store /home/app/store --listen unix:/run/socket")
         self.assertNotIn(status, (0, 124))
         self.assertIn("NFS", output)
-        # A client with such a home keeps its local locks on a local disk.
-        guest.run("runuser -u app -- dex-lock run job -- true; ls /var/tmp/dex-lock-$(id -u app)/*/store")
+        # A client with such a home has to name a local disk for its local locks.
+        status, output = guest.attempt("runuser -u app -- env DEXLOCK_LOCAL=1 dex-lock run job -- true")
+        self.assertEqual(125, status)
+        self.assertIn("DEXLOCK_STATE", output)
+        guest.run("runuser -u app -- env DEXLOCK_LOCAL=1 DEXLOCK_STATE=/srv/ext4/state dex-lock run job -- true")
 
     def test_cloned_guest(self):
         a = self.start_server_guest({"ext4": "/dev/vdc"})

@@ -146,17 +146,22 @@ class Sandboxes(Lab):
 
     def test_each_refusal_names_a_setting_that_works(self):
         guest = self.start_guest()
-        guest.run("runuser -u app -- dex-lock run job -- true")
-        status, output = self.in_unit(guest, "User=app ProtectHome=yes")
-        self.assertEqual(125, status)
-        self.assertIn("ProtectHome=read-only", output)
-        status, output = self.in_unit(guest, "User=app ProtectHome=read-only")
+        for hidden in "yes", "tmpfs":
+            status, output = self.in_unit(guest, "User=app ProtectHome=" + hidden)
+            self.assertEqual(125, status)
+            self.assertIn("ProtectHome=read-only", output)
+        guest.run("runuser -u app -- env DEXLOCK_LOCAL=1 dex-lock run job -- true")
+        local = "User=app Environment=DEXLOCK_LOCAL=1 "
+        status, output = self.in_unit(guest, local + "ProtectHome=read-only")
         self.assertEqual(125, status)
         setting = re.search(r"ReadWritePaths=\S+", output)[0]
-        self.assertEqual((0, "2\n"), self.in_unit(guest, "User=app ProtectHome=read-only " + setting,
+        self.assertEqual((0, "2\n"), self.in_unit(guest, local + "ProtectHome=read-only " + setting,
                                                   "run job -- printenv DEXLOCK_TOKEN"))
-        self.assertIn("cannot see the home directory", self.in_unit(guest, "User=app ProtectHome=tmpfs")[1])
-        self.assertEqual((0, ""), self.in_unit(guest, "User=app ProtectHome=yes Environment=DEXLOCK_LOCAL=1"))
+        status, output = self.in_unit(guest, local + "ProtectHome=yes")
+        self.assertEqual(125, status)
+        self.assertIn("DEXLOCK_STATE", output)
+        own_state = "ProtectHome=yes StateDirectory=app-locks Environment=DEXLOCK_STATE=/var/lib/app-locks"
+        self.assertEqual((0, ""), self.in_unit(guest, local + own_state))
 
 
 class RollingReboot(Lab):

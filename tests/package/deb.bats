@@ -85,10 +85,10 @@ need_copy() {
 @test "installed: a command runs under a lock, and a program is built against the library" {
   need_copy
   on_copy sh -ec 'dpkg --install /srv/*.deb >/dev/null'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state \
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state DEXLOCK_LOCAL=1 \
     dex-lock run nightly sh -c 'echo "token $DEXLOCK_TOKEN"'
   [ "$output" = "token 1" ]
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state show-lock nightly
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state DEXLOCK_LOCAL=1 show-lock nightly
   run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv man --where dex-lock-run
   [ "$output" = /usr/share/man/man1/dex-lock-run.1.gz ]
   on_copy sh -ec 'cd /srv && g++ -std=c++23 -O0 -o job \

@@ -45,9 +45,9 @@ teardown() {
   [ "$output" = "making the report, token 1" ]
   mkdir "$INSTALLED/conf"
   echo "dir:$PLACE/listed" >"$INSTALLED/conf/lock_servers"
-  run -0 ./job
+  run ./job
   rm -r "$INSTALLED/conf"
-  [[ $output == *"ignores $INSTALLED/conf/lock_servers"* ]]
+  [[ $status != 0 && $output == *"ignores its installation's $INSTALLED/conf"* ]]
   finds_plugins "$INSTALLED" ./job built/cron_job
 }
 

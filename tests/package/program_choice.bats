@@ -49,8 +49,9 @@ with_launcher() {
   within 120 env PATH="$SEARCHED" "$PLACE/venv/bin/dex-lock" run x /bin/true
 }
 
-# Installs the program under the prefix NAME, with a configuration of its own.
+# Installs the program under the prefix NAME, with a configuration of its own. That must not hide the user's.
 install_with_configuration() { # NAME
+  rm -f "$HOME/.config/dex-lock/lock_servers"
   mkdir -p "$1/bin" "$1/conf"
   ln "$PROGRAM" "$1/bin/dex-lock"
   echo "dir:$PLACE/store-$1" >"$1/conf/lock_servers"
@@ -95,6 +96,7 @@ refuse() { # PATTERN CLIENT...
   install_with_configuration named
   SEARCHED+=:$PLACE/opt/bin
   DEXLOCK_PROGRAM=$PLACE/named/bin/dex-lock use_store named "${CLIENTS[@]}"
+  echo "dir:$PLACE/store-user" >"$HOME/.config/dex-lock/lock_servers"
   DEXLOCK_PROGRAM=$PLACE/venv/bin/dex-lock use_store user with_node
   DEXLOCK_PROGRAM=$PLACE/missing refuse "$PLACE/missing" "${CLIENTS[@]}"
   DEXLOCK_PROGRAM=$PLACE/missing refuse DEXLOCK_PROGRAM "${CLIENTS[@]}"

@@ -134,7 +134,7 @@ has_notices() { # FILE
   on_copy rm -rf /etc/dex-lock /var/lib/dex-lock # The copy must not inherit this machine's use of dex-lock.
   on_copy sh -ec 'dpkg --install --no-triggers /srv/*.deb; dpkg --install --no-triggers /srv/*.deb; mkdir /srv/bin
     ln -s /usr/bin/dex-lock /srv/bin'
-  run -0 on_copy env -i PATH=/srv/bin dex-lock run x /usr/bin/printenv DEXLOCK_TOKEN
+  run -0 on_copy env -i PATH=/srv/bin DEXLOCK_LOCAL=1 dex-lock run x /usr/bin/printenv DEXLOCK_TOKEN
   local token=$output
   run -0 on_copy env -i PATH=/srv/bin DEXLOCK_LOCAL=1 /usr/bin/python3 -c 'import dexlock
 with dexlock.Lock("x") as lock: print(lock.token)'

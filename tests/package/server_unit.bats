@@ -27,7 +27,7 @@ packaged_beside_root() {
 
 # Root's own locks, and those of the server.
 as_root() {
-  on a env -u DEXLOCK_STATE -u DEXLOCK_CONF "$@"
+  on a env -u DEXLOCK_STATE -u DEXLOCK_CONF DEXLOCK_LOCAL=1 "$@"
 }
 as_client() {
   on a env DEXLOCK_CONF="$PLACE/client" "$@"

@@ -38,7 +38,8 @@ teardown() {
   mkdir "$PLACE/root" "$PLACE/root/dev" "$PLACE/root/proc" "$PLACE/root/state"
   cp "$BUILT/bin/dex-lock" "$PLACE/root"
   run -0 unshare --mount sh -ec 'mount --bind /dev "$0/dev"; mount --bind /proc "$0/proc"
-    exec env -i PATH="$PATH" DEXLOCK_STATE=/state chroot "$0" /dex-lock run nightly /dex-lock --version' "$PLACE/root"
+    exec env -i PATH="$PATH" DEXLOCK_STATE=/state DEXLOCK_LOCAL=1 \
+      chroot "$0" /dex-lock run nightly /dex-lock --version' "$PLACE/root"
   [[ $output == "dex-lock "* ]]
 }
 
@@ -54,7 +55,7 @@ teardown() {
   mkdir -m 777 shared
   cp "$BUILT/bin/dex-lock" shared
   # That user cannot reach the test's directory, so it is mounted over /mnt.
-  run -0 unshare --mount sh -ec 'mount --bind shared /mnt; cd /mnt
+  run -0 unshare --mount sh -ec 'mount --bind shared /mnt; cd /mnt; export DEXLOCK_LOCAL=1
     HOME=/mnt DEXLOCK_STATE=/mnt/state exec setpriv --reuid 61234 --regid 61234 --clear-groups ./dex-lock run x -- true'
 }
 

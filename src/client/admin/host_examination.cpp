@@ -17,8 +17,6 @@
 #include "base/plural.hpp"
 #include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
-#include "client/config/hidden_config.hpp"
-#include "client/config/private_store.hpp"
 #include "os/platform/abilities.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
@@ -94,13 +92,8 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   const std::string check = "configuration";
   const auto loaded =
       checked<Config>(check, "the configuration", limit, tell, []() -> Result<Config> {
-        const ConfigPlaces places = standard_config_places();
-        TRY_ASSIGN(Config found, load_config(places));
+        TRY_ASSIGN(Config found, load_config(standard_config_places()));
         choose_place(found);
-        if (const auto paths = local_paths()) {  // The next check reports a failure.
-          std::ranges::move(hidden_config_warnings(places, found, paths->state()),
-                            std::back_inserter(found.warnings));
-        }
         return found;
       });
   if (!loaded) {
@@ -117,9 +110,6 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   }
   for (const std::string& warning : config.warnings) {
     tell({.grade = Grade::warn, .check = check, .text = warning});
-  }
-  if (const auto found = find_private_store(standard_config_places(), config)) {
-    tell({.grade = Grade::fail, .check = check, .text = found->problem, .remedy = found->remedy});
   }
   return config;
 }

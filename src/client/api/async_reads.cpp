@@ -18,7 +18,7 @@ void read_part(const std::string& name, TimeLimit limit, Executor executor,
   auto report = through<Part>(std::move(executor), std::move(done));
   const auto parsed = LockName::parse(name);
   const auto source =
-      parsed ? shared_source(&name, client, EngineUse::reading) : std::unexpected(parsed.error());
+      parsed ? shared_source(client, EngineUse::reading) : std::unexpected(parsed.error());
   if (!source) {
     report(std::unexpected(source.error()));
     return;

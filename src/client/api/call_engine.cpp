@@ -6,7 +6,6 @@
 
 #include "base/try.hpp"
 #include "client/api/client_state.hpp"
-#include "client/api/library_warnings.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/blocking_engine.hpp"
@@ -20,20 +19,15 @@ struct CallEngine::Resources {
   std::optional<KeeperPool> pool;
 };
 
-Result<ClientContext> context_for_lock(const std::string& name, const Client& client, bool warns) {
+Result<ClientContext> context_for_lock(const std::string& name, const Client& client) {
   TRY(LockName::parse(name));
   TRY_ASSIGN(const auto fixed, ClientState::settings_of(client));
-  TRY_ASSIGN(auto context, fixed ? Result<ClientContext>(fixed->client) : ClientContext::load());
-  TRY(context.admit(name));
-  if (warns && !fixed) {
-    warn_application(context);
-  }
-  return context;
+  return fixed ? Result<ClientContext>(fixed->client) : ClientContext::load();
 }
 
 Result<CallEngine> CallEngine::open(const std::string& name, const Options& options,
                                     const Client& client) {
-  TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/false));
+  TRY_ASSIGN(auto context, context_for_lock(name, client));
   return CallEngine(std::move(context), name, options);
 }
 

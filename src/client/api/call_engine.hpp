@@ -15,10 +15,8 @@
 
 namespace dexlock {
 
-// Checks the name of a lock, and returns the client's configuration for it. With `warns`, the
-// default client also prints the warnings of library_warnings.hpp.
-[[nodiscard]] Result<ClientContext> context_for_lock(const std::string& name, const Client& client,
-                                                     bool warns);
+// Checks the name of a lock, and returns the client's configuration for it.
+[[nodiscard]] Result<ClientContext> context_for_lock(const std::string& name, const Client& client);
 
 class CallEngine {
  public:

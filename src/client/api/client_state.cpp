@@ -12,7 +12,6 @@
 
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
-#include "client/api/library_warnings.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/host/warn.hpp"
 #include "client/host/who_text.hpp"
@@ -146,9 +145,6 @@ Result<std::shared_ptr<const LeaseContext>> ClientState::settings_of(const Clien
     return nullptr;
   }
   const ClientContext& context = state->context_->client;
-  if (!state->was_used_.exchange(true)) {
-    warn_application(context, state->places_);
-  }
   // The kubeconfig was unusable in connect(), and may have been repaired since.
   if (any_server(context.config, &Capabilities::has_chosen_place) &&
       chosen_place(context.config).text.empty()) {

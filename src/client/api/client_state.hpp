@@ -5,7 +5,6 @@
 
 #include <sys/types.h>
 
-#include <atomic>
 #include <memory>
 
 #include "client/config/config_places.hpp"
@@ -30,7 +29,6 @@ class ClientState {
   pid_t process_ = 0;
   std::shared_ptr<const LeaseContext> context_;
   std::shared_ptr<void> connections_;
-  std::atomic<bool> was_used_ = false;
 };
 
 }  // namespace dexlock

@@ -126,7 +126,7 @@ Result<std::unique_ptr<Lease>> Client::campaign(LeaseOptions options, std::strin
 
 Result<std::unique_ptr<Election>> Client::observe(std::string name,
                                                   Election::OnChange on_change) const {
-  TRY_ASSIGN(const auto context, context_for_lock(name, *this, /*warns=*/true));
+  TRY_ASSIGN(const auto context, context_for_lock(name, *this));
   return std::make_unique<Observation>(context, std::move(name), std::move(on_change));
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 Result<LeaseSource> source_for_inspection(const std::string& name, const Client& client) {
   TRY(LockName::parse(name));
-  return shared_source(&name, client, EngineUse::inspection);
+  return shared_source(client, EngineUse::inspection);
 }
 
 void inspect_on(const LeaseSource& source, const std::string& name, TimeLimit limit,

@@ -33,8 +33,4 @@ struct KeySurvey {
 // Describes one lock, as far as the servers answer within a few seconds.
 [[nodiscard]] KeyOnLock survey_key_on(const std::string& name, const std::string& key);
 
-// Returns true if locks are local only because nothing is configured, and the client does not
-// already warn about that.
-[[nodiscard]] bool is_silently_local();
-
 }  // namespace dexlock

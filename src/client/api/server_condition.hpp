@@ -44,7 +44,7 @@ namespace dexlock {
 // Returns the variables that affect how the configured kinds of servers are reached.
 [[nodiscard]] std::vector<std::string> variables_of_servers();
 
-// Selects the warnings of library_warnings.hpp. The default is `application`.
+// Some checks and messages apply only to applications. The default is `application`.
 enum class LibraryUser { application, agent_of_application, command };
 void set_library_user(LibraryUser user) noexcept;
 

@@ -12,7 +12,6 @@
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/client_state.hpp"
-#include "client/api/library_warnings.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/engine/lock_driver.hpp"
@@ -81,7 +80,6 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
     }
   }
   TRY_ASSIGN(auto client, ClientContext::load());
-  warn_application(client);
   auto context = std::make_shared<LeaseContext>(std::move(client),
                                                 who_text(who_here(::getpid(), "")), nullptr);
   const MutexLock lock(latest.mutex);
@@ -135,12 +133,11 @@ Result<void> check_lease_options(const LeaseOptions& options) {
   return check_optional_key(options.reservation_key);
 }
 
-Result<LeaseSource> shared_source(const std::string* name, const Client& client, EngineUse use) {
+Result<LeaseSource> shared_source(const Client& client, EngineUse use) {
   TRY_ASSIGN(auto context, ClientState::settings_of(client));
   if (!context) {
     TRY_ASSIGN(context, lease_context());
   }
-  TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
     return LeaseSource{SharedEngine::for_use(use, context->client, true, context), context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had

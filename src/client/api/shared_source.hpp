@@ -13,9 +13,7 @@
 
 namespace dexlock {
 
-// Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
-[[nodiscard]] Result<LeaseSource> shared_source(const std::string* name,
-                                                const Client& client = default_client(),
+[[nodiscard]] Result<LeaseSource> shared_source(const Client& client = default_client(),
                                                 EngineUse use = EngineUse::any);
 
 // Checks everything except the name.

@@ -21,6 +21,8 @@
 #include "client/backends/postgresql/store_url.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/config/config_places.hpp"
+#include "client/config/data_loss_advice.hpp"
+#include "client/config/hidden_config.hpp"
 #include "client/config/named_group.hpp"
 #include "client/host/local_paths.hpp"
 #include "client/host/who_text.hpp"
@@ -261,29 +263,6 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts, const Conf
   return config;
 }
 
-// Without a configuration, the only server is this user's own store on this machine.
-Result<Config> embedded_config(const ConfigPlaces& places) {
-  TRY(refuse_local_group(places));
-  TRY_ASSIGN(const auto paths, local_paths_for(places));
-  if (paths.read_only_dir) {
-    return fail(Errc::io,
-                fmt::format("cannot use the local locks, because this service can only read {0} | "
-                            "add ReadWritePaths={0} to the unit, or configure lock servers",
-                            paths.read_only_dir->native()));
-  }
-  if (paths.is_in_memory) {
-    return fail(
-        Errc::io,
-        "cannot store local locks, because neither the home directory nor /var/tmp is writable; "
-        "configure lock servers, or set DEXLOCK_STATE to a local directory that this user owns");
-  }
-  Config config;
-  config.embedded_default = true;
-  config.of_client = places.of_client;
-  config.servers.push_back(local_entry(paths.store_dir.native()));
-  return config;
-}
-
 Result<Config> explicit_config(const ConfigPlaces& places) {
   const path& dir = *places.explicit_dir;
   if (dir.empty()) {
@@ -315,7 +294,12 @@ Result<Config> local_config(const ConfigPlaces& places) {
         fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
                     places.servers ? kServersVariable : "DEXLOCK_CONF"));
   }
-  TRY_ASSIGN(Config config, embedded_config(places));
+  TRY(refuse_local_group(places));
+  TRY_ASSIGN(const auto paths, local_paths_for(places));
+  Config config;
+  config.embedded_default = true;
+  config.of_client = places.of_client;
+  config.servers.push_back(local_entry(paths.store_dir.native()));
   config.list = places.of_client ? "" : "DEXLOCK_LOCAL";
   return config;
 }
@@ -343,7 +327,11 @@ Result<ConfigTexts> search_directory(const path& dir, const ConfigPlaces& places
   return servers_alone_select_locks(places) ? Result<ConfigTexts>() : std::unexpected(*foreign);
 }
 
-Result<Config> first_config(const ConfigPlaces& places) {
+// Returns nothing if no place says where the locks are.
+Result<std::optional<Config>> first_config(const ConfigPlaces& places) {
+  if (places.local) {
+    return local_config(places);
+  }
   if (places.explicit_dir) {
     return explicit_config(places);
   }
@@ -374,13 +362,47 @@ Result<Config> first_config(const ConfigPlaces& places) {
   if (places.servers) {
     return config_from({}, {}, places);
   }
-  if (places.misnamed) {
-    return fail(Errc::bad_config, *places.misnamed + ", or set DEXLOCK_LOCAL=1 to use local locks");
+  TRY(refuse_local_group(places));
+  return std::nullopt;
+}
+
+// The line names the local store, so that the locks of a trial with DEXLOCK_LOCAL continue.
+std::string local_list_advice(ConfigPlaces places) {
+  places.local = "1";
+  const auto paths = local_paths_for(places);
+  if (!paths || places.user_dir.empty()) {
+    return {};
   }
-  if (places.hidden_home && !places.hidden_home->looks_empty) {
-    return fail(Errc::bad_config, places.hidden_home->problem() + " | " + HiddenHome::remedy());
+  const std::string entry = "dir:" + paths->store_dir.native();
+  return fmt::format(
+      " | if only this user on this machine needs them, run: mkdir -p {} && echo {} >{}",
+      pasteable_word(places.user_dir),
+      pasteable_word(entry.contains(' ') ? '"' + entry + '"' : entry),
+      pasteable_word(places.user_dir / kServersFile));
+}
+
+std::string missing_config_text(const ConfigPlaces& places) {
+  const std::string problem = "no lock servers are configured | ";
+  if (!places.hidden_user_dir.empty()) {
+    return problem +
+           fmt::format(
+               "this service cannot see {} (ProtectHome=) | list the servers in {}, or set "
+               "ProtectHome=read-only",
+               places.hidden_user_dir.native(), (places.system_dir / kServersFile).native());
   }
-  return embedded_config(places);
+  for (const path& dir : library_config_dirs(places)) {
+    if (read_lock_selection(dir, std::nullopt)) {
+      return problem + fmt::format(
+                           "this program ignores {}, because it is not a command of that "
+                           "installation | to use it, set DEXLOCK_CONF={}",
+                           (dir / kServersFile).native(), pasteable_word(dir));
+    }
+  }
+  return problem + fmt::format(
+                       "if other hosts or users share the locks, copy their list to {}, or set "
+                       "DEXLOCK_SERVERS (cron and sudo do not pass it on){} | for a trial, run: "
+                       "export DEXLOCK_LOCAL=1",
+                       (places.system_dir / kServersFile).native(), local_list_advice(places));
 }
 
 }  // namespace
@@ -401,7 +423,7 @@ Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_vie
   if (servers.empty()) {
     return refuse_config(file,
                          "is empty; list the lock servers in it, separated by spaces, or remove "
-                         "the configuration to use local locks");
+                         "it if another configuration should apply");
   }
   return servers;
 }
@@ -504,15 +526,21 @@ std::string single_server_warning(const ServerEntry& server) {
 }
 
 Result<Config> load_config(const ConfigPlaces& places) {
-  TRY_ASSIGN(auto config, places.local ? local_config(places) : first_config(places));
-  if (places.misnamed && !places.local) {
-    config.warnings.push_back(*places.misnamed);
+  TRY_ASSIGN(auto found, first_config(places));
+  if (!found) {
+    return fail(Errc::bad_config, missing_config_text(places));
   }
+  Config config = std::move(*found);
   if (places.lock_schema) {
     TRY_ASSIGN(config.servers.front(),
                with_lock_schema(config.servers.front(), *places.lock_schema));
   }
   return config;
+}
+
+bool lacks_config(const ConfigPlaces& places) {
+  const auto found = first_config(places);
+  return found && !found->has_value();
 }
 
 std::optional<Config> read_lock_selection(const path& dir,
@@ -545,7 +573,7 @@ std::string lock_scope_text(const Config& config) {
         "only user {} on this machine, because {} ({}); to share "
         "locks among all users of a machine, see `man dex-lock`",
         who_here(0, "").user,
-        config.list.empty() ? "no lock servers are configured" : config.list + " is set",
+        config.list.empty() ? "the Client selects local locks" : config.list + " is set",
         config.servers.front().path);
   }
   return fmt::format("all clients of {} ({})", fmt::join(shown_names(config), " "),

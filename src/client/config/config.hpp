@@ -2,7 +2,7 @@
 //
 // Read from the first of these directories that holds any of the files lock_servers, remote_path,
 // sshopt, options: $DEXLOCK_CONF (then no other is looked at), the installation's conf/, the
-// user's, the system's. Where none does, the embedded store of this user on this machine serves.
+// user's, the system's. It is an error if none does. Only DEXLOCK_LOCAL selects the local store.
 //
 // Invariants:  servers is neither empty nor longer than kServersMax and holds no place twice. What
 //              is there but wrong is always an error: passing over a damaged configuration to the
@@ -39,7 +39,7 @@ struct Config {
   std::vector<std::string> ssh_options;
   std::string source;             // the directory it was read from, or else the variable, or ""
   std::string list;               // what names the servers: a file or a variable
-  bool embedded_default = false;  // nothing was configured
+  bool embedded_default = false;  // DEXLOCK_LOCAL or a Client has selected the local store.
   bool allow_unsynced = false;
   // ClientContext sets this, because a Client can choose it. If it is empty, the usual one applies.
   std::filesystem::path state_dir{};
@@ -68,6 +68,8 @@ struct Config {
 
 // bad_config: one line that names the file or entry and what to do.
 Result<Config> load_config(const ConfigPlaces& places);
+// Returns true if load_config() fails only because nothing says where the locks are.
+[[nodiscard]] bool lacks_config(const ConfigPlaces& places);
 
 // Reads the settings in `dir` that select locks, and does not check credentials. `servers` is the
 // value of DEXLOCK_SERVERS. Returns nothing if `dir` has no configuration or an unreadable list,

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdlib>
@@ -25,82 +24,6 @@
 namespace dexlock {
 namespace {
 
-// Recognizes environment variables that were probably meant to be DEXLOCK_SERVERS or DEXLOCK_CONF.
-// Ignoring such a variable would select different locks than the user intended.
-constexpr std::string_view kServersName = "DEXLOCK_SERVERS";
-constexpr std::string_view kConfName = "DEXLOCK_CONF";
-
-// Likely guesses, in upper case and without separators.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kGuessedNames{{
-    {"DEXLOCKLOCKSERVERS", kServersName},
-    {"DEXLOCKSERVERLIST", kServersName},
-    {"DEXLOCKHOSTS", kServersName},
-    {"DEXLOCKENDPOINTS", kServersName},
-    {"DEXLOCKCONFIG", kConfName},
-    {"DEXLOCKCONFIGURATION", kConfName},
-    {"DEXLOCKCONFDIR", kConfName},
-    {"DEXLOCKCONFIGDIR", kConfName},
-    {"DEXLOCKCONFPATH", kConfName},
-    {"DEXLOCKCONFIGPATH", kConfName},
-}};
-
-std::string folded_name(std::string_view name) {
-  std::string folded;
-  for (const char c : name) {
-    if (c != '_' && c != '-' && c != ' ') {
-      folded += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-    }
-  }
-  return folded;
-}
-
-// Returns true if at most one letter is missing, extra, wrong, or swapped with its neighbor.
-bool is_within_one_typo(std::string_view a, std::string_view b) {
-  while (!a.empty() && !b.empty() && a.front() == b.front()) {
-    a.remove_prefix(1);
-    b.remove_prefix(1);
-  }
-  while (!a.empty() && !b.empty() && a.back() == b.back()) {
-    a.remove_suffix(1);
-    b.remove_suffix(1);
-  }
-  return (a.size() <= 1 && b.size() <= 1) ||
-         (a.size() == 2 && b.size() == 2 && a[0] == b[1] && a[1] == b[0]);
-}
-
-// Returns the variable that `name` was probably meant to be. Returns nothing for a correct name and
-// for an unrelated one.
-std::optional<std::string_view> intended_variable(std::string_view name) {
-  if (name == kServersName || name == kConfName ||
-      !(name.starts_with('D') || name.starts_with('d'))) {
-    return std::nullopt;
-  }
-  const std::string folded = folded_name(name);
-  for (const std::string_view known : {kServersName, kConfName}) {
-    if (is_within_one_typo(folded, folded_name(known))) {
-      return known;
-    }
-  }
-  const auto guessed = std::ranges::find_if(
-      kGuessedNames, [&folded](const auto& guess) { return guess.first == folded; });
-  return guessed == kGuessedNames.end() ? std::nullopt : std::optional(guessed->second);
-}
-
-// Returns a message about the first misnamed variable in the environment that is not empty.
-std::optional<std::string> misnamed_variable_text() {
-  for (char** entry = own_environment(); entry != nullptr && *entry != nullptr; ++entry) {
-    const std::string_view setting = *entry;
-    const std::string_view name = setting.substr(0, setting.find('='));
-    const auto intended = intended_variable(name);
-    if (intended && setting.size() > name.size() + 1 &&
-        std::getenv(std::string(*intended).c_str()) == nullptr) {
-      return fmt::format("{} is set, but dex-lock does not read that variable. Rename it to {}",
-                         name, *intended);
-    }
-  }
-  return std::nullopt;
-}
-
 using std::filesystem::path;
 
 path directory_of_program() { return own_program().parent_path(); }
@@ -114,15 +37,9 @@ path user_conf() {
 }
 
 // Only a process without a usable home directory gets as far as reading the mounts.
-std::optional<HiddenHome> find_hidden_home(const path& user_dir) {
-  if (user_dir.empty() || ::access(user_dir.parent_path().parent_path().c_str(), X_OK) == 0) {
-    return std::nullopt;
-  }
-  const bool looks_empty = errno == ENOENT;
-  if (!private_mount_of(user_dir, PrivateMounts::memory)) {
-    return std::nullopt;
-  }
-  return HiddenHome{.user_dir = user_dir, .looks_empty = looks_empty};
+bool is_hidden_by_unit(const path& user_dir) {
+  return !user_dir.empty() && ::access(user_dir.parent_path().parent_path().c_str(), X_OK) != 0 &&
+         private_mount_of(user_dir);
 }
 
 // The same for names that a person takes for the same.
@@ -141,19 +58,6 @@ std::string gist(std::string_view name) {
 
 }  // namespace
 
-std::string HiddenHome::problem() const {
-  return fmt::format(
-      "this service cannot see the home directory (ProtectHome=), so it cannot use the lock "
-      "servers "
-      "in {} or the user's local locks",
-      user_dir.native());
-}
-
-std::string HiddenHome::remedy() {
-  return "list the servers in /etc/dex-lock/lock_servers, or set ProtectHome=read-only | if only "
-         "the processes of this service use the locks, set DEXLOCK_LOCAL=1";
-}
-
 ConfigPlaces default_config_places(std::optional<path> explicit_dir) {
   const path program_dir = directory_of_program();
   ConfigPlaces places{
@@ -162,9 +66,8 @@ ConfigPlaces default_config_places(std::optional<path> explicit_dir) {
       .user_dir = user_conf(),
       .system_dir = "/etc/dex-lock",
       .program_dir = program_dir};
-  places.hidden_home = places.explicit_dir ? std::nullopt : find_hidden_home(places.user_dir);
-  if (places.hidden_home) {
-    places.user_dir.clear();
+  if (!places.explicit_dir && is_hidden_by_unit(places.user_dir)) {
+    places.hidden_user_dir = std::exchange(places.user_dir, path());
   }
   return places;
 }
@@ -188,13 +91,13 @@ ConfigPlaces standard_config_places() {
   if (const char* schema = places.of_client ? std::getenv("DEXLOCK_AGENT_LOCK_SCHEMA") : nullptr) {
     places.lock_schema = schema;
   }
-  places.misnamed = places.of_client ? std::nullopt : misnamed_variable_text();
   return places;
 }
 
 Result<LocalPaths> local_paths_for(const ConfigPlaces& places) {
   LocalPlaces local = standard_local_places();
   local.of_client = places.of_client;
+  local.needs_store = places.local.has_value();
   if (places.state_dir) {
     local.explicit_dir = places.state_dir;
   }

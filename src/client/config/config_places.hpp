@@ -12,26 +12,17 @@
 
 namespace dexlock {
 
-struct HiddenHome {
-  std::filesystem::path user_dir;
-  bool looks_empty = false;  // The unit has ProtectHome=tmpfs rather than ProtectHome=yes.
-
-  [[nodiscard]] std::string problem() const;
-  [[nodiscard]] static std::string remedy();
-};
-
 struct ConfigPlaces {
   std::optional<std::filesystem::path>
       explicit_dir;                        // $DEXLOCK_CONF, where it is set, even if empty
   std::filesystem::path installation_dir;  // an empty path is not looked at
   std::filesystem::path user_dir;
   std::filesystem::path system_dir;
-  std::filesystem::path program_dir;      // no configuration is read there
-  std::optional<std::string> servers{};   // $DEXLOCK_SERVERS, in place of the file lock_servers
-  std::optional<std::string> local{};     // $DEXLOCK_LOCAL, unless it is empty or 0.
-  std::optional<std::string> misnamed{};  // A message about a variable with a nearly correct name.
-  // This is set, and user_dir is empty, if a systemd unit hides the user's directory.
-  std::optional<HiddenHome> hidden_home{};
+  std::filesystem::path program_dir;     // no configuration is read there
+  std::optional<std::string> servers{};  // $DEXLOCK_SERVERS, in place of the file lock_servers
+  std::optional<std::string> local{};    // $DEXLOCK_LOCAL, unless it is empty or 0.
+  // If a systemd unit hides the user's directory, this names it, and user_dir is empty.
+  std::filesystem::path hidden_user_dir{};
   // The options of a Client, in any language, have set explicit_dir, servers and local.
   bool of_client = false;
   std::optional<std::filesystem::path> state_dir{};  // This replaces $DEXLOCK_STATE.

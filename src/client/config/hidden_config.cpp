@@ -3,14 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <filesystem>
 #include <system_error>
+#include <utility>
 
+#include "client/config/data_loss_advice.hpp"
+#include "client/config/named_group.hpp"
 #include "client/config/remembered_servers.hpp"
+#include "os/platform/library_installations.hpp"
 
 namespace dexlock {
 namespace {
+
+// A child of fork() inherits this value.
+constinit std::atomic<bool> is_cpp_application = true;
 
 bool is_same_lock_store(const ServerEntry& a, const Config& of_a, const ServerEntry& b,
                         const Config& of_b) {
@@ -30,45 +38,82 @@ bool have_common_majority(const Config& a, const Config& b) {
   return 2 * static_cast<std::size_t>(common) > std::max(a.servers.size(), b.servers.size());
 }
 
-bool have_led_to_one_group(const Config& a, const Config& b, const StatePath& state_dir) {
-  const auto group = memory_of_servers(state_dir, a).group();
-  return group && group == memory_of_servers(state_dir, b).group();
+bool have_one_known_group(const Config& a, const Config& b, const StatePath& state_dir) {
+  const auto group = a.expected_group(memory_of_servers(state_dir, a).group());
+  return group && group == b.expected_group(memory_of_servers(state_dir, b).group());
+}
+
+bool may_select_other_locks(const std::filesystem::path& dir, const ConfigPlaces& places,
+                            const Config& used, const StatePath& state_dir) {
+  auto other = read_lock_selection(dir, places.servers);
+  if (!other || have_common_majority(used, *other)) {
+    return false;
+  }
+  other->group = read_named_group(dir, places).value_or(std::nullopt);
+  return !have_one_known_group(used, *other, state_dir);
+}
+
+std::vector<std::filesystem::path> directories_after(const Config& used,
+                                                     const ConfigPlaces& places) {
+  std::vector<std::filesystem::path> later;
+  bool is_hidden = false;
+  for (const auto& dir : {places.installation_dir, places.user_dir, places.system_dir}) {
+    if (is_hidden && !dir.empty()) {
+      later.push_back(dir);
+    }
+    std::error_code ignored;
+    is_hidden = is_hidden || std::filesystem::absolute(dir, ignored) == used.source;
+  }
+  return later;
 }
 
 }  // namespace
 
-bool selects_other_locks(const std::filesystem::path& dir, const ConfigPlaces& places,
-                         const Config& used, const StatePath& state_dir) {
-  const auto other = read_lock_selection(dir, places.servers);
-  return other && !have_common_majority(used, *other) &&
-         !have_led_to_one_group(used, *other, state_dir);
-}
-
-std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places, const Config& used,
-                                                const StatePath& state_dir) {
-  std::vector<std::string> warnings;
+std::vector<IgnoredConfig> ignored_configs(const ConfigPlaces& places, const Config& used,
+                                           const StatePath& state_dir) {
+  std::vector<IgnoredConfig> ignored;
   // No other file can change which locks a PostgreSQL URL with a schema selects.
   if (places.explicit_dir || used.embedded_default || (places.servers && places.lock_schema)) {
-    return warnings;
+    return ignored;
   }
-  bool is_hidden = false;
-  for (const auto& dir : {places.installation_dir, places.user_dir, places.system_dir}) {
-    std::error_code ignored;
-    if (!is_hidden || dir.empty()) {
-      is_hidden = is_hidden || std::filesystem::absolute(dir, ignored) == used.source;
-      continue;
+  const auto add = [&](const std::filesystem::path& dir, std::string problem, std::string remedy) {
+    ignored.push_back({places, std::move(problem), std::move(remedy)});
+    ignored.back().places.explicit_dir = dir;
+  };
+  for (const auto& dir : directories_after(used, places)) {
+    if (may_select_other_locks(dir, places, used, state_dir)) {
+      add(dir, fmt::format("{} is ignored because {} comes first", dir.native(), used.source),
+          "stop this host's jobs and remove the directory that is wrong, or choose one, as with " +
+              std::string(places.of_client ? "the Client's config_dir (configDir) "
+                                           : "DEXLOCK_CONF=") +
+              pasteable_word(dir));
     }
-    if (!selects_other_locks(dir, places, used, state_dir)) {
-      continue;
-    }
-    warnings.push_back(fmt::format(
-        "{0} is ignored because {1} comes first, and the two select different locks | a job that "
-        "uses {0} can hold the same lock as this one | stop this host's jobs and remove the "
-        "directory that is wrong, or choose one with {2}",
-        dir.native(), used.source,
-        places.of_client ? "the Client's config_dir (configDir)" : "DEXLOCK_CONF"));
   }
-  return warnings;
+  // Using that configuration instead would move the locks of programs that are already deployed.
+  for (const auto& dir : library_config_dirs(places)) {
+    if (may_select_other_locks(dir, places, used, state_dir)) {
+      add(dir,
+          fmt::format("this program ignores its installation's {} and uses {}", dir.native(),
+                      used.origin()),
+          fmt::format("to share that installation's locks, stop all copies of this program, and "
+                      "set DEXLOCK_CONF={} | to keep them separate, set DEXLOCK_CONF to this "
+                      "program's own configuration",
+                      pasteable_word(dir)));
+    }
+  }
+  return ignored;
 }
+
+std::vector<std::filesystem::path> library_config_dirs(const ConfigPlaces& places) {
+  std::vector<std::filesystem::path> dirs;
+  if (is_cpp_application && !places.of_client) {
+    for (const auto& prefix : library_installations()) {
+      dirs.push_back(prefix / "conf");
+    }
+  }
+  return dirs;
+}
+
+void set_is_cpp_application(bool is_application) noexcept { is_cpp_application = is_application; }
 
 }  // namespace dexlock

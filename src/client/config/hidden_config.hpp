@@ -13,14 +13,22 @@
 
 namespace dexlock {
 
-// Returns a warning for each later directory that would select other locks than `used`. The saved
-// state in `state_dir` shows whether two different spellings have led to the same group.
-[[nodiscard]] std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places,
-                                                              const Config& used,
-                                                              const StatePath& state_dir);
+struct IgnoredConfig {
+  ConfigPlaces places;  // These places select only the ignored directory.
+  std::string problem;  // This says which directory is ignored, and why.
+  std::string remedy;
+};
 
-// Applies that comparison to one directory. Returns false if `dir` has no configuration.
-[[nodiscard]] bool selects_other_locks(const std::filesystem::path& dir, const ConfigPlaces& places,
-                                       const Config& used, const StatePath& state_dir);
+// Returns the ignored directories that may select other locks than `used`, as far as the files and
+// the saved state in `state_dir` show. admit_request() asks their servers.
+[[nodiscard]] std::vector<IgnoredConfig> ignored_configs(const ConfigPlaces& places,
+                                                         const Config& used,
+                                                         const StatePath& state_dir);
+
+// Returns the conf/ of the library's installation if this is a C++ program with the default client.
+// That installation's commands read it, but the program does not.
+[[nodiscard]] std::vector<std::filesystem::path> library_config_dirs(const ConfigPlaces& places);
+// The default is true. The dex-lock program is no application, even as an application's agent.
+void set_is_cpp_application(bool is_application) noexcept;
 
 }  // namespace dexlock

@@ -21,14 +21,16 @@ std::optional<path> home_of_environment() {
   return home != nullptr && *home == '/' ? std::optional<path>(home) : std::nullopt;
 }
 
-// `lookup` is getpwuid_r or getpwnam_r.
-template <class Lookup, class Key>
-std::optional<UserAccount> look_up_account(Lookup lookup, Key key) {
+struct UserAccount {
+  std::optional<path> home;
+};
+
+std::optional<UserAccount> look_up_own_account() {
   for (std::size_t size = 4096; size <= kPasswordEntryBytesMax; size *= 4) {
     std::vector<char> buffer(size);
     passwd entry{};
     passwd* found = nullptr;
-    const int error = lookup(key, &entry, buffer.data(), buffer.size(), &found);
+    const int error = ::getpwuid_r(::geteuid(), &entry, buffer.data(), buffer.size(), &found);
     if (error == ERANGE) {
       continue;
     }
@@ -36,7 +38,7 @@ std::optional<UserAccount> look_up_account(Lookup lookup, Key key) {
       return std::nullopt;
     }
     const bool has_home = found->pw_dir != nullptr && *found->pw_dir == '/';
-    return UserAccount{found->pw_uid, has_home ? std::optional<path>(found->pw_dir) : std::nullopt};
+    return UserAccount{has_home ? std::optional<path>(found->pw_dir) : std::nullopt};
   }
   return std::nullopt;
 }
@@ -76,15 +78,11 @@ std::optional<path> noted_home() {
 }
 
 std::optional<path> home_of_user_database() {
-  const auto account = look_up_account(::getpwuid_r, ::geteuid());
+  const auto account = look_up_own_account();
   return account ? account->home : noted_home();
 }
 
 }  // namespace
-
-std::optional<UserAccount> user_account(const std::string& name) {
-  return look_up_account(::getpwnam_r, name.c_str());
-}
 
 std::optional<path> home_directory() {
   auto home = home_of_environment();

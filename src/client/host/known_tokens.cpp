@@ -16,12 +16,6 @@ constexpr std::uint32_t kPlaces = 65'536;
 constexpr std::size_t kDigestBytes = 24;
 constexpr std::string_view kKnown = "known";
 constexpr std::string_view kForgotten = "forgotten";
-constexpr std::string_view kMovedAway = "moved";
-
-struct TokenPlace {
-  KnownToken known;
-  bool moved = false;
-};
 
 std::string digest_of(std::string_view lock) { return sha256_hex(lock).substr(0, kDigestBytes); }
 
@@ -31,7 +25,7 @@ std::uint64_t place_of(std::string_view digest) {
   return number % kPlaces * kPlaceBytes;
 }
 
-std::optional<TokenPlace> parse_place(const std::optional<std::string>& bytes,
+std::optional<KnownToken> parse_place(const std::optional<std::string>& bytes,
                                       std::string_view digest) {
   if (!bytes || !bytes->ends_with('\n')) {
     return std::nullopt;
@@ -45,20 +39,16 @@ std::optional<TokenPlace> parse_place(const std::optional<std::string>& bytes,
     return std::nullopt;
   }
   const std::string_view mark = (*parts)[3];
-  if (mark != kKnown && mark != kForgotten && mark != kMovedAway) {
+  if (mark != kKnown && mark != kForgotten) {
     return std::nullopt;
   }
-  return TokenPlace{{std::string((*parts)[1]), FencingToken{*token}, mark == kForgotten},
-                    mark == kMovedAway};
+  return KnownToken{std::string((*parts)[1]), FencingToken{*token}, mark == kForgotten};
 }
 
-std::optional<TokenPlace> read_place(const StatePath& file, std::string_view digest) {
-  return parse_place(file.host().read_part(file.path(), place_of(digest), kPlaceBytes), digest);
-}
-
-std::string place_text(std::string_view digest, const KnownToken& known, std::string_view mark) {
+std::string place_text(std::string_view digest, const KnownToken& known) {
   std::string text;
-  append(text, digest, ' ', known.group, ' ', known.token.value, ' ', mark);
+  append(text, digest, ' ', known.group, ' ', known.token.value, ' ',
+         known.forgotten ? kForgotten : kKnown);
   INVARIANT(text.size() + 3 <= kPlaceBytes);
   text.resize(kPlaceBytes - 1, ' ');
   return text + '\n';
@@ -67,8 +57,8 @@ std::string place_text(std::string_view digest, const KnownToken& known, std::st
 }  // namespace
 
 std::optional<KnownToken> KnownTokens::find(std::string_view lock) const {
-  const auto place = read_place(file_, digest_of(lock));
-  return place && !place->moved ? std::optional(place->known) : std::nullopt;
+  const std::string digest = digest_of(lock);
+  return parse_place(file_.host().read_part(file_.path(), place_of(digest), kPlaceBytes), digest);
 }
 
 void KnownTokens::note(std::string_view lock, KnownToken known) const {
@@ -78,29 +68,13 @@ void KnownTokens::note(std::string_view lock, KnownToken known) const {
   const std::string digest = digest_of(lock);
   const auto edit = [&](const std::optional<std::string>& bytes) -> std::optional<std::string> {
     if (const auto before = parse_place(bytes, digest);
-        before && before->known.group == known.group &&
-        (before->known.token > known.token || before->known == known)) {
+        before && before->group == known.group &&
+        (before->token > known.token || *before == known)) {
       return std::nullopt;
     }
-    return place_text(digest, known, known.forgotten ? kForgotten : kKnown);
+    return place_text(digest, known);
   };
   file_.host().edit_part(file_.path(), place_of(digest), kPlaceBytes, edit);
-}
-
-void KnownTokens::note_moved(std::string_view lock, const std::string& group) const {
-  const std::string digest = digest_of(lock);
-  const auto edit = [&](const std::optional<std::string>& bytes) {
-    const auto before = parse_place(bytes, digest);
-    return place_text(digest,
-                      {.group = group, .token = before ? before->known.token : FencingToken{}},
-                      kMovedAway);
-  };
-  file_.host().edit_part(file_.path(), place_of(digest), kPlaceBytes, edit);
-}
-
-bool KnownTokens::has_moved(std::string_view lock) const {
-  const auto place = read_place(file_, digest_of(lock));
-  return place && place->moved;
 }
 
 void KnownTokens::forget_all() const { file_.remove(); }

@@ -5,7 +5,7 @@
 // A sparse file of places of one size; a lock's digest leads to its place, where it may push out
 // another one.
 //
-//   place = DIGEST GROUP TOKEN known|forgotten|moved, blanks, newline
+//   place = DIGEST GROUP TOKEN known|forgotten, blanks, newline
 //
 // Invariants:  a token is only ever replaced by a higher one of the same lock and group;
 //              what is missing or torn costs a check, not a lock. The file has a greatest size.
@@ -35,10 +35,6 @@ class KnownTokens {
 
   [[nodiscard]] std::optional<KnownToken> find(std::string_view lock) const;
   void note(std::string_view lock, KnownToken known) const;
-  // Marks the lock as moved to another group. find() returns nothing for it until a higher token
-  // shows that the lock is back.
-  void note_moved(std::string_view lock, const std::string& group) const;
-  [[nodiscard]] bool has_moved(std::string_view lock) const;
   void forget_all() const;
 
  private:

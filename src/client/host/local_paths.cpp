@@ -213,6 +213,12 @@ std::optional<path> read_only_base(const LocalPlaces& places) {
 
 // The directory has a name of its own, so that the user's other jobs do not move there.
 Result<LocalPaths> sandbox_paths(LocalPlaces places, const path& read_only) {
+  if (places.needs_store) {
+    return fail(Errc::io,
+                fmt::format("cannot use the local locks, because this service can only read {0} | "
+                            "add ReadWritePaths={0} to the unit, or configure lock servers",
+                            read_only.native()));
+  }
   places.machine += ".sandbox";
   for (const path& root : {path(places.temporary_root), places.memory_root.value_or("")}) {
     places.temporary_root = root;
@@ -225,6 +231,24 @@ Result<LocalPaths> sandbox_paths(LocalPlaces places, const path& read_only) {
   return fail(Errc::io, fmt::format("this service can only read its state directory; add "
                                     "ReadWritePaths={} to the unit",
                                     read_only.native()));
+}
+
+// This creates nothing, so that the user is not tied to /var/tmp once the usual directory exists.
+Result<void> require_temporary_store(const LocalPlaces& places, std::string why) {
+  const path base = temporary_dir(places) / places.machine;
+  if (struct stat status{}; ::lstat((base / "store").c_str(), &status) == 0) {
+    return {};
+  }
+  if (is_temporary_in_use(places)) {
+    why =
+        fmt::format("this user's saved state is in {}, of which a service may have a private copy",
+                    base.native());
+  }
+  return fail(
+      Errc::bad_config,
+      fmt::format("cannot store local locks: {} | set {} to a local directory that this "
+                  "user owns, and use the same one in all jobs that share the locks",
+                  why, places.of_client ? "the Client's state_dir (stateDir)" : "DEXLOCK_STATE"));
 }
 
 }  // namespace
@@ -248,16 +272,17 @@ Result<LocalPaths> local_paths_in(const LocalPlaces& places) {
     }
     why = ready.error().why;
   }
+  if (places.needs_store) {
+    TRY(require_temporary_store(places, why));
+  }
   if (const auto ready = prepare_temporary(places); !ready) {
     LocalPlaces in_memory = places;
     in_memory.temporary_root = places.memory_root.value_or("");
     const bool is_sandboxed =
         places.is_service && ::access(places.temporary_root.c_str(), W_OK) != 0 && errno == EROFS;
-    if ((ready.error().may_go_on || is_sandboxed) && places.memory_root &&
+    if ((ready.error().may_go_on || is_sandboxed) && places.memory_root && !places.needs_store &&
         prepare_temporary(in_memory)) {
-      TRY_ASSIGN(auto paths, paths_below(temporary_dir(in_memory) / places.machine));
-      paths.is_in_memory = true;
-      return paths;
+      return paths_below(temporary_dir(in_memory) / places.machine);
     }
     return fail(
         Errc::io,
@@ -285,36 +310,6 @@ LocalPlaces standard_local_places() {
     places.usual_dir = *home / ".local" / "state" / "dex-lock";
   }
   return places;
-}
-
-std::vector<LocalPaths> local_paths_of_user(const std::string& name) {
-  const auto account = user_account(name);
-  LocalPlaces places = standard_local_places();
-  if (!account || account->uid == places.uid) {
-    return {};
-  }
-  places.uid = account->uid;
-  std::vector<path> dirs{temporary_dir(places)};
-  if (account->uid == 0) {
-    dirs.emplace_back("/var/lib/dex-lock");
-  }
-  // Depending on its settings, sudo leaves $HOME as the caller had it.
-  for (const auto& home : {account->home, home_directory()}) {
-    if (home) {
-      dirs.push_back(*home / ".local" / "state" / "dex-lock");
-    }
-  }
-  std::vector<LocalPaths> found;
-  for (const path& dir : dirs) {
-    const LocalPaths paths{.state_dir = dir / places.machine / "state",
-                           .store_dir = dir / places.machine / "store"};
-    struct stat status {};
-    if (::stat(paths.state_dir.c_str(), &status) == 0 && status.st_uid == account->uid &&
-        std::ranges::find(found, paths) == found.end()) {
-      found.push_back(paths);
-    }
-  }
-  return found;
 }
 
 Result<LocalPaths> local_paths() { return local_paths_in(standard_local_places()); }

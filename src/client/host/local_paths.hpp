@@ -5,8 +5,9 @@
 //              home that several machines share gives each its own), and belong to this user alone.
 //              A place that exists but is damaged is an error, never passed over: taking another
 //              store instead would give one lock two holders. Only a place that cannot exist at all
-//              (no home, no permission, a network file system) leads on to /var/tmp; and a store of
-//              ours once made there stays the one in use, also when the home appears later.
+//              (no home, no permission, a network file system) leads on to /var/tmp, which then
+//              stays in use, even if the home appears later. A service may have a private /var/tmp,
+//              so an existing store opens there, but no new one is created.
 // Threads:     any; makes directories (mode 0700).
 #pragma once
 
@@ -16,7 +17,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "client/host/host_state.hpp"
 #include "dexlock/error.hpp"
@@ -27,7 +27,6 @@ struct LocalPaths {
   std::filesystem::path state_dir;  // exists
   std::filesystem::path store_dir;  // its parent exists; the store makes itself
   HostState* host = &system_host_state();
-  bool is_in_memory = false;  // A reboot empties it, so it must not hold a store.
   // This is the usual directory if a service can only read it. The state is then kept elsewhere,
   // and no store may be, because the user's other jobs would not see it.
   std::optional<std::filesystem::path> read_only_dir{};
@@ -47,8 +46,9 @@ struct LocalPlaces {
   std::function<bool(const std::filesystem::path&)> is_on_network;
   // A container with a read-only root can write only here.
   std::optional<std::filesystem::path> memory_root = {};
-  bool is_service = false;  // The process runs in a systemd unit.
-  bool of_client = false;   // A Client's option may have set explicit_dir.
+  bool is_service = false;   // The process runs in a systemd unit.
+  bool of_client = false;    // A Client's option may have set explicit_dir.
+  bool needs_store = false;  // The caller takes local locks in store_dir.
 };
 
 LocalPlaces standard_local_places();
@@ -56,9 +56,5 @@ LocalPlaces standard_local_places();
 // bad_config or io: one line that names the directory and the remedy.
 Result<LocalPaths> local_paths_in(const LocalPlaces& places);
 Result<LocalPaths> local_paths();
-
-// Returns the standard places in which another user has state. Nothing is created, and the places
-// are only to be read. Returns nothing for this user and for an unknown one.
-std::vector<LocalPaths> local_paths_of_user(const std::string& name);
 
 }  // namespace dexlock

@@ -24,7 +24,6 @@
 #include "client/host/owner_turn.hpp"
 #include "client/host/state_file.hpp"
 #include "client/host/try_flock.hpp"
-#include "client/host/used_names.hpp"
 #include "os/platform/machine.hpp"
 
 namespace dexlock {
@@ -247,9 +246,6 @@ class ExpiryStep {
     if (observed ? keeps_observed(pass, {*written, observed}, kObservationKept)
                  : keeps_idle(pass, *written)) {
       return false;
-    }
-    if (seen) {
-      note_used_name(state_dir_, seen->group, file.filename().native());
     }
     if (!remove_seen_if_unchanged(file, state)) {
       return false;

@@ -37,16 +37,8 @@ void label_with_mount(const std::filesystem::path& file);
 // absolute and have no links.
 [[nodiscard]] std::optional<std::string> mounted_at(const std::filesystem::path& path);
 
-// Each kind includes the ones before it.
-enum class PrivateMounts {
-  private_tmp,  // This is a /tmp or /var/tmp that systemd has made for one unit.
-  memory,       // This is a tmpfs that the machine's other processes do not see.
-  any
-};
-
-// Returns the mount point above `path` if this process has a private copy of it. A container counts
-// as a machine of its own. The end of `path` need not exist.
-[[nodiscard]] std::optional<std::string> private_mount_of(const std::filesystem::path& path,
-                                                          PrivateMounts kinds);
+// Returns the mount point above `path` if it is a tmpfs that other processes do not see. A container
+// counts as a machine of its own. The end of `path` need not exist.
+[[nodiscard]] std::optional<std::string> private_mount_of(const std::filesystem::path& path);
 
 }  // namespace dexlock

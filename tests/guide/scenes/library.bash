@@ -1,5 +1,4 @@
 # shellcheck shell=bash
-# The agent uses the local store.
 
 varies '"version":"[^"]+"'
 varies '"(?:token|nightly)":\d'

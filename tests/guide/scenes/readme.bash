@@ -6,12 +6,12 @@ TZ=$(zone_at_noon)
 stands_for /usr/local/bin/dex-lock "$DEXLOCK_BIN/dex-lock"
 
 before_install_and_try_it() {
-  beside first dex-lock run --timeout 10m demo -- sleep 3600
+  beside first env DEXLOCK_LOCAL=1 dex-lock run --timeout 10m demo -- sleep 3600
   eventually demo_is_held
 }
 
 demo_is_held() {
-  dex-lock show demo | grep -q '^lock demo is held'
+  DEXLOCK_LOCAL=1 dex-lock show demo | grep -q '^lock demo is held'
 }
 
 # Runs the README's crontab as cron would: with its default PATH, unless the file sets another.

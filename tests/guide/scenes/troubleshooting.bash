@@ -67,7 +67,7 @@ before_two_jobs_hold_the_same_lock() {
 }
 
 before_two_jobs_hold_the_same_lock_2() {
-  unset DEXLOCK_CONF
+  local_locks
   export DEXLOCK_STATE=$PLACE/local-state
   varies 'only user \S+'
 }

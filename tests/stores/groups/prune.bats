@@ -117,7 +117,7 @@ keeps_tokens_through_reconfigure() {
 }
 
 @test "the local store removes unused locks, and is not created by prune" {
-  unset DEXLOCK_CONF
+  local_locks
   run -0 dex-lock prune --idle 90d --yes
   [ ! -e "$DEXLOCK_STATE/store" ]
   dex-lock run old -- true

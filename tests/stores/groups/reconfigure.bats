@@ -170,11 +170,11 @@ replaced() {
 }
 
 @test "this user's own store is outgrown: three servers take over its locks" {
-  unset DEXLOCK_CONF
+  local_locks
   in_use
   up a b c
-  reconfigured a b c
-  run -1 operator get-lock --owner other job
+  DEXLOCK_LOCAL=0 reconfigured a b c
+  DEXLOCK_LOCAL=0 run -1 operator get-lock --owner other job
   run -1 get-lock --owner other job
   undisturbed
 }

@@ -25,7 +25,7 @@ in_use_by_default() {
 
 @test "all-new servers get the locks of the servers in use, not those of an earlier local demo" {
   up a b c d e f
-  env -u DEXLOCK_CONF dex-lock run demo -- true
+  env -u DEXLOCK_CONF DEXLOCK_LOCAL=1 dex-lock run demo -- true
   in_use_by_default a b c
   listed new d e f
   run -0 operator dex-lock reconfigure --yes

@@ -168,22 +168,6 @@ TEST_F(ClientTest, HoldsOneNameInSeveralGroupsAfterTheClientsAreGone) {
   EXPECT_THAT(warnings(), IsEmpty());
 }
 
-TEST_F(ClientTest, KeepsAnUnconfiguredCommandFromTakingItsNamesLocally) {
-  const auto fallback = [] {
-    EXPECT_TRUE(Lease::wait_for_background(minutes(1)));
-    return ClientContext::load(ConfigPlaces()).value().fallback;
-  };
-  const ClientOptions options{.config_dir = std::getenv("DEXLOCK_CONF")};
-  EXPECT_TRUE(Client::connect(options)->acquire({.name = "job"}));
-  EXPECT_FALSE(fallback().check("job"));
-  EXPECT_TRUE(fallback().check("other"));
-  EXPECT_FALSE(fallback().warning());
-  EXPECT_TRUE(Lease::acquire({.name = "job"}));
-  EXPECT_TRUE(fallback().warning());
-  EXPECT_TRUE(Client::connect(options)->acquire({.name = "job"}));
-  EXPECT_TRUE(fallback().warning());
-}
-
 TEST_F(ClientTest, KeepsTheSightingsOfEachGroup) {
   const auto memory_of = [this](const std::string& store) {
     ConfigPlaces places;

@@ -46,7 +46,12 @@ class ConfigTest : public ::testing::Test {
   std::vector<std::string> hidden(const ConfigPlaces& from) {
     const auto config = load_config(from);
     EXPECT_TRUE(config) << (config ? "" : config.error().text);
-    return hidden_config_warnings(from, config.value_or(Config{}), scratch_.path() / "state");
+    std::vector<std::string> problems;
+    for (const IgnoredConfig& ignored :
+         ignored_configs(from, config.value_or(Config{}), scratch_.path() / "state")) {
+      problems.push_back(ignored.problem);
+    }
+    return problems;
   }
 
   std::vector<std::string> shown() {
@@ -80,8 +85,13 @@ TEST_F(ConfigTest, AVariableStandsForTheListAlone) {
   EXPECT_TRUE(refusal(from).contains("DEXLOCK_SERVERS")) << refusal(from);
 }
 
-TEST_F(ConfigTest, WithoutAnyTheEmbeddedStoreServes) {
-  const Config config = loaded();
+TEST_F(ConfigTest, WithoutAnyOnlyTheVariableSelectsTheLocalStore) {
+  EXPECT_TRUE(refusal().starts_with("no lock servers are configured | "));
+  EXPECT_TRUE(lacks_config(places()));
+  ConfigPlaces from = places();
+  from.local = "1";
+  EXPECT_FALSE(lacks_config(from));
+  const Config config = load_config(from).value();
   EXPECT_TRUE(config.embedded_default);
   EXPECT_EQ(config.source, "");
   ASSERT_EQ(config.servers.size(), 1U);
@@ -104,7 +114,7 @@ TEST_F(ConfigTest, TheFirstPlaceThatHoldsAnythingWins) {
   EXPECT_EQ(load_config(from)->servers[0].shown, "n1");
 }
 
-TEST_F(ConfigTest, WarnsOfAHiddenListOnlyIfItSelectsOtherLocks) {
+TEST_F(ConfigTest, AHiddenListCountsOnlyIfItSelectsOtherLocks) {
   struct Case {
     std::string_view user;
     std::string_view system;
@@ -132,7 +142,18 @@ TEST_F(ConfigTest, WarnsOfAHiddenListOnlyIfItSelectsOtherLocks) {
   }
 }
 
-TEST_F(ConfigTest, WarnsOfHiddenSettingsThatSelectLocks) {
+TEST_F(ConfigTest, AHiddenListDoesNotCountIfBothDirectoriesNameOneGroup) {
+  put("user/lock_servers", "a b c");
+  put("system/lock_servers", "d e f");
+  put("user/group", "9faa000e1fef561403937ac6");
+  EXPECT_EQ(hidden(places()).size(), 1U);
+  put("system/group", "557ec7cd9577a932fd78d2da");
+  EXPECT_EQ(hidden(places()).size(), 1U);
+  put("system/group", "9faa000e1fef561403937ac6");
+  EXPECT_EQ(hidden(places()), Words{});
+}
+
+TEST_F(ConfigTest, HiddenSettingsCountIfTheySelectLocks) {
   put("user/lock_servers", "a b c");
   put("system/lock_servers", "a b c");
   put("system/sshopt", "-i key");
@@ -381,7 +402,7 @@ TEST_F(ConfigTest, AListInADirectoryBesideTheRightOneIsNamed) {
   ConfigPlaces from = places();
   from.user_dir = scratch_.path() / ".config" / "dex-lock";
   from.program_dir = scratch_.path() / "opt";
-  EXPECT_TRUE(load_config(from)->embedded_default);
+  EXPECT_TRUE(lacks_config(from));
   for (const auto* name :
        {".config/dexlock/lock_servers", "opt/conf/lock_servers", "opt/lock_servers"}) {
     put(name, "a b c");

@@ -104,6 +104,25 @@ TEST_F(LocalPathsTest, AnExplicitPlaceIsTheOnlyOne) {
   EXPECT_FALSE(std::filesystem::exists(own_temporary()));
 }
 
+TEST_F(LocalPathsTest, HaveNoNewStoreInTheTemporaryDirectory) {
+  const auto usual_dir = std::exchange(places_.usual_dir, std::nullopt);
+  places_.needs_store = true;
+  EXPECT_TRUE(refusal().contains("no home directory"));
+  places_.usual_dir = usual_dir;
+  expect_base(usual());
+}
+
+TEST_F(LocalPathsTest, KeepAStoreThatIsAlreadyInTheTemporaryDirectory) {
+  const auto usual_dir = std::exchange(places_.usual_dir, std::nullopt);
+  expect_base(temporary());
+  places_.usual_dir = usual_dir;
+  places_.needs_store = true;
+  // Version 0.8.0 would put its store beside that state, so the usual directory is no alternative.
+  EXPECT_TRUE(refusal().contains(temporary().native()));
+  std::filesystem::create_directory(temporary() / "store");
+  EXPECT_EQ(local_paths_in(places_).value().store_dir, temporary() / "store");
+}
+
 TEST_F(LocalPathsTest, MoveAwayFromANetworkFileSystem) {
   network_ = root() / "home";
   std::filesystem::create_directory(network_);

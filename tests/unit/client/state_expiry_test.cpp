@@ -11,8 +11,6 @@
 
 #include "client/host/host_memory.hpp"
 #include "client/host/owner_state.hpp"
-#include "client/host/used_groups.hpp"
-#include "client/host/used_names.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock::state_expiry_test {
@@ -211,27 +209,6 @@ TEST_F(StateExpiryTest, RemovesLeftoversAndFilesOfEarlierBootsDespiteADamagedSch
   for (const char* directory : {"seen", "earliest", "owners", "holders"}) {
     EXPECT_EQ(count(directory), 0) << directory;
   }
-}
-
-TEST_F(StateExpiryTest, AnExpiredNameStillCountsAsUsedOnItsServers) {
-  use_names(1);
-  pass(days(31));
-  run_steps(1);
-  ASSERT_FALSE(has("seen/n1"));
-  const LocalPaths paths{.state_dir = dir};
-  EXPECT_TRUE(has_used_lock(paths, {.id = "g"}, "n1"));
-  EXPECT_FALSE(has_used_lock(paths, {.id = "g"}, "n2"));
-  EXPECT_FALSE(has_used_lock(paths, {.id = "other"}, "n1"));
-}
-
-TEST_F(StateExpiryTest, UsedNamesThatShareABucketAreAllKept) {
-  for (int name = 0; name < 1'000; ++name) {
-    note_used_name(dir, "g", std::to_string(name));
-  }
-  for (int name = 0; name < 1'000; ++name) {
-    ASSERT_TRUE(is_used_name(dir, "g", std::to_string(name)));
-  }
-  EXPECT_LE(fs::file_size(dir / "used"), 1U << 20U);
 }
 
 TEST_F(StateExpiryTest, RunsWhenAClientSavesItsObservationsAndKeepsTheToken) {

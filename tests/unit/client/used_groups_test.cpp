@@ -29,9 +29,6 @@ class UsedGroupsTest : public ::testing::Test {
     EXPECT_TRUE(memory.remember_group(group));
     return memory;
   }
-  [[nodiscard]] bool has_used(const std::string& name) const {
-    return has_used_lock(paths_, other_groups(paths_).at(0), name);
-  }
 
   ScratchDirectory scratch_;
   LocalPaths paths_{.state_dir = scratch_.path() / "state", .store_dir = scratch_.path() / "store"};
@@ -73,21 +70,6 @@ TEST_F(UsedGroupsTest, AGroupThatHasMovedIsLeftOutUntilItsLocksReturn) {
   EXPECT_THAT(other_groups(paths_), ElementsAre(Field(&UsedGroup::id, "g2")));
   ASSERT_TRUE(note_group_moved(paths_, "g2", "g1"));
   EXPECT_THAT(other_groups(paths_), ElementsAre(Field(&UsedGroup::id, "g1")));
-}
-
-TEST_F(UsedGroupsTest, ALockCountsAsUsedUntilItMovesAndAgainWhenItReturns) {
-  const HostMemory memory = use_list("a", {.id = "g1"});
-  const std::string file = key_file_name("My/job");
-  EXPECT_FALSE(has_used("My/job"));
-  memory.remember_seen(file, {.group = "g1"});
-  EXPECT_TRUE(has_used("My/job"));
-  memory.remember_token(file, {.group = "g1", .token = FencingToken{3}});
-  note_lock_moved(paths_, "g1", "My/job");
-  memory.remember_token(file, {.group = "g1", .token = FencingToken{3}});
-  EXPECT_FALSE(has_used("My/job"));
-  memory.remember_token(file, {.group = "g1", .token = FencingToken{4}});
-  EXPECT_TRUE(has_used("My/job"));
-  EXPECT_FALSE(has_used("other"));
 }
 
 }  // namespace

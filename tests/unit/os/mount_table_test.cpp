@@ -9,25 +9,14 @@ constexpr const char* kUnitRoot = "90 80 8:1 / / ro shared:9 master:1 - ext4 /de
 constexpr const char* kNewTmpfs = "91 90 0:50 / /var/tmp rw shared:10 - tmpfs tmpfs rw\n";
 
 std::string mount_of(const std::string& table, const std::optional<std::string>& init,
-                     PrivateMounts kinds = PrivateMounts::any,
                      const char* path = "/var/tmp/locks") {
-  return private_mount_in(table, path, kinds, [&] { return init; }).value_or("shared");
-}
-
-TEST(MountTable, RecognizesBothKindsOfPrivateTmpWithoutAComparison) {
-  for (const char* line :
-       {"91 90 8:1 /var/tmp/systemd-private-1-a.service-x/tmp /var/tmp rw - ext4 /dev/sda1 rw\n",
-        "91 90 0:50 /var-tmp /var/tmp rw - tmpfs tmpfs rw,mode=700\n"}) {
-    const std::string table = std::string(kUnitRoot) + line;
-    EXPECT_EQ(mount_of(table, table, PrivateMounts::private_tmp), "/var/tmp");
-    EXPECT_EQ(mount_of(table, table, PrivateMounts::any, "/var/tmp2/locks"), "shared");
-  }
+  return private_mount_in(table, path, [&] { return init; }).value_or("shared");
 }
 
 TEST(MountTable, ATmpfsIsPrivateIfProcessOneDoesNotSeeIt) {
   const std::string table = std::string(kUnitRoot) + kNewTmpfs;
   EXPECT_EQ(mount_of(table, kMachine), "/var/tmp");
-  EXPECT_EQ(mount_of(table, kMachine, PrivateMounts::private_tmp), "shared");
+  EXPECT_EQ(mount_of(table, kMachine, "/var/tmp2/locks"), "shared");
   EXPECT_EQ(mount_of(table, std::string(kMachine) + "21 20 0:50 / /var/tmp rw - tmpfs tmpfs rw\n"),
             "shared");
 }
@@ -49,8 +38,8 @@ TEST(MountTable, PropagationDecidesIfProcessOneIsHidden) {
 TEST(MountTable, ADirectoryThatIsBoundToItsOwnPathIsShared) {
   const std::string table = std::string(kUnitRoot) + "91 90 0:50 / /var rw - tmpfs tmpfs rw\n" +
                             "92 91 8:1 /var/a\\040b /var/a\\040b rw - ext4 /dev/sda1 rw\n";
-  EXPECT_EQ(mount_of(table, kMachine, PrivateMounts::any, "/var/a b/locks"), "shared");
-  EXPECT_EQ(mount_of(table, kMachine, PrivateMounts::memory, "/var/lib/locks"), "/var");
+  EXPECT_EQ(mount_of(table, kMachine, "/var/a b/locks"), "shared");
+  EXPECT_EQ(mount_of(table, kMachine, "/var/lib/locks"), "/var");
 }
 
 TEST(MountTable, AHiddenMountDoesNotCount) {

@@ -89,15 +89,6 @@ bool show_same_directory(const MountEntry& one, const MountEntry& other, std::st
   return one.device == other.device && within(one) == within(other);
 }
 
-// PrivateTmp=yes binds a directory systemd-private-BOOT-UNIT-RANDOM/tmp. PrivateTmp=disconnected
-// binds the directories tmp and var-tmp of a new tmpfs. DynamicUser= implies one of the two.
-bool is_systemd_private_tmp(const MountEntry& mount) {
-  const bool is_tmp = mount.point == "/tmp";
-  return (is_tmp || mount.point == "/var/tmp") &&
-         (mount.root.contains("/systemd-private-") ||
-          (mount.is_in_memory && mount.root == (is_tmp ? "/tmp" : "/var-tmp")));
-}
-
 }  // namespace
 
 std::optional<std::string> mounted_device_in(std::string_view table, std::string_view path) {
@@ -113,19 +104,12 @@ std::optional<std::string> mounted_in(std::string_view table, std::string_view p
 }
 
 std::optional<std::string> private_mount_in(
-    std::string_view table, std::string_view path, PrivateMounts kinds,
+    std::string_view table, std::string_view path,
     const std::function<std::optional<std::string>()>& read_init_table) {
   const std::vector<MountEntry> mounts = parse_mount_table(table);
   const MountEntry* own = visible_mount(mounts, path);
   const MountEntry* own_root = visible_mount(mounts, "");
-  if (own == nullptr || own_root == nullptr || own == own_root) {
-    return std::nullopt;
-  }
-  if (is_systemd_private_tmp(*own)) {
-    return own->point;
-  }
-  if (kinds == PrivateMounts::private_tmp ||
-      (kinds == PrivateMounts::memory && !own->is_in_memory)) {
+  if (own == nullptr || own_root == nullptr || own == own_root || !own->is_in_memory) {
     return std::nullopt;
   }
   if (own->root.ends_with("/systemd/inaccessible/dir")) {  // ProtectHome=yes binds this.
@@ -134,7 +118,7 @@ std::optional<std::string> private_mount_in(
   const auto init_table = read_init_table();
   if (!init_table) {
     // A unit inherits the machine's mounts, so one that is not inherited was made for the unit.
-    const bool is_new = own->is_in_memory && own_root->is_inherited && !own->is_inherited;
+    const bool is_new = own_root->is_inherited && !own->is_inherited;
     return is_new ? std::optional(own->point) : std::nullopt;
   }
   const std::vector<MountEntry> init_mounts = parse_mount_table(*init_table);

@@ -19,7 +19,7 @@ namespace dexlock {
 // `path` is absolute and has no links. `read_init_table` returns the table of process 1, or nothing
 // if that process is hidden. It is only called if the answer depends on it.
 [[nodiscard]] std::optional<std::string> private_mount_in(
-    std::string_view table, std::string_view path, PrivateMounts kinds,
+    std::string_view table, std::string_view path,
     const std::function<std::optional<std::string>()>& read_init_table);
 
 }  // namespace dexlock

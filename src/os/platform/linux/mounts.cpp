@@ -117,8 +117,7 @@ std::optional<std::string> mounted_at(const std::filesystem::path& path) {
   return mounted_in(read_whole("/proc/self/mountinfo").value_or(""), path.native());
 }
 
-std::optional<std::string> private_mount_of(const std::filesystem::path& path,
-                                            PrivateMounts kinds) {
+std::optional<std::string> private_mount_of(const std::filesystem::path& path) {
   std::error_code error;
   const auto resolved = std::filesystem::weakly_canonical(path, error);
   const auto read_init_table = []() -> std::optional<std::string> {
@@ -126,7 +125,7 @@ std::optional<std::string> private_mount_of(const std::filesystem::path& path,
     return table ? std::optional(*table) : std::nullopt;
   };
   return private_mount_in(read_whole("/proc/self/mountinfo").value_or(""),
-                          (error ? path : resolved).native(), kinds, read_init_table);
+                          (error ? path : resolved).native(), read_init_table);
 }
 
 }  // namespace dexlock

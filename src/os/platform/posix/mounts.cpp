@@ -19,8 +19,7 @@ std::optional<std::string> mounted_at(const std::filesystem::path& /*path*/) {
   return std::nullopt;
 }
 
-std::optional<std::string> private_mount_of(const std::filesystem::path& /*path*/,
-                                            PrivateMounts /*kinds*/) {
+std::optional<std::string> private_mount_of(const std::filesystem::path& /*path*/) {
   return std::nullopt;
 }
 

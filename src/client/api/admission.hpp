@@ -1,0 +1,27 @@
+// Refuses new requests while an ignored configuration directory may select other locks. Renewals,
+// releases, reads and repairs are never refused for this reason.
+//
+// Threads: any. If the files cannot decide, a call waits a few seconds for the servers.
+#pragma once
+
+#include <functional>
+
+#include "client/config/client_context.hpp"
+#include "client/host/owner_state.hpp"
+#include "dexlock/examination.hpp"
+
+namespace dexlock {
+
+// Succeeds if each ignored directory leads to the same group as the one in use.
+[[nodiscard]] Result<void> admit_request(const ClientContext& context);
+// Works like admit_request(), but always lets an owner renew its lock.
+[[nodiscard]] Result<void> admit_owner(const ClientContext& context, const OwnerState& owner);
+
+// Returns the ignored configuration if the owner acquired its lock through that one, before another
+// directory hid it. Otherwise returns `context`.
+[[nodiscard]] ClientContext context_of_holder(ClientContext context, const OwnerState& owner);
+
+// Reports why admit_request() would fail. It creates no store.
+void examine_ignored_configs(const std::function<void(const Diagnosis&)>& tell);
+
+}  // namespace dexlock
