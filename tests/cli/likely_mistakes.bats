@@ -12,15 +12,6 @@ teardown() {
   place_teardown
 }
 
-@test "a reservation gets a warning if it is local only because nothing is configured" {
-  run --separate-stderr -0 dex-lock reserve --quiet --any staging --as ci
-  [[ $output == staging && $stderr == *"this reservation is local"*DEXLOCK_LOCAL=1* ]]
-  run -0 env DEXLOCK_LOCAL=1 dex-lock reserve --quiet staging --as ci
-  [ -z "$output" ]
-  run -0 on_host other env DEXLOCK_SERVERS="dir:$PLACE/store" dex-lock reserve staging --as ci
-  [[ $output != *"is local"* ]]
-}
-
 @test "a reservation gets a warning if the unit of its duration becomes a lock name" {
   run -0 dex-lock reserve --any one two --as ci --for 2 hours
   [[ $output == *"warning: "*"needs quotes: --for '2 hours'"* ]]

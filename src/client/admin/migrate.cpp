@@ -25,12 +25,6 @@ constexpr const char* kMissingServerAdvice =
     "available; start the missing server, then run the command again | if that server needs "
     "dex-lock reconfigure: ";
 
-bool is_local_group(const LocalPaths& paths, const std::string& id) {
-  return std::ranges::any_of(other_groups(paths), [&id](const UsedGroup& group) {
-    return group.id == id && group.is_local;
-  });
-}
-
 // A closed server does not vote on a lock that it has never stored.
 bool is_unknown_name(const Error& error) { return mentions_closed_store(error.text); }
 
@@ -326,13 +320,6 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
     bool is_returning = false;
     const auto outcome = move_with_settings(run, name, is_returning);
     if (outcome && outcome->done) {
-      if (is_local_group(target.paths, run.to.group().id)) {
-        note_lock_moved(source.paths, run.from.group().id, name);
-        if (package_role(name) == PackageRole::package) {
-          note_lock_moved(source.paths, run.from.group().id,
-                          name + std::string(kPackageSettingsSuffix));
-        }
-      }
       if (is_returning && !std::exchange(has_returned_one, true) && run.is_destination_closed()) {
         remarks.warnings.emplace_back(kClosedDestination);
       }

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/config/local_fallback.hpp"
 #include "client/config/named_group.hpp"
 #include "client/host/used_groups.hpp"
 #include "protocol/record/quorum.hpp"
@@ -105,9 +104,6 @@ Result<AddressList> list_in_use(const ClientContext& context, const AddressList&
   }
   if (!usual.empty() && in_order(usual) != in_order(shown_names(context.config))) {
     lists.insert(in_order(usual));
-  }
-  if (lists.empty() && LocalFallback(context.paths, "").warning()) {  // It consults SUDO_USER.
-    lists.emplace();
   }
   const std::string own = "dir:" + context.paths.store_dir.native();
   if (lists.empty() && StatePath(*context.paths.host, context.paths.store_dir).exists()) {

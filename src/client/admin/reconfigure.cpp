@@ -183,8 +183,8 @@ class MemberChange final : public Reconfiguration {
   Result<bool> look(std::vector<ChangeReport>& completed) {
     if (context_.config.embedded_default) {
       return fail(Errc::bad_config,
-                  "no lock servers are configured; list the servers that you want in lock_servers, "
-                  "then run the command again");
+                  "DEXLOCK_LOCAL selects local locks; unset it, list the servers that you want in "
+                  "lock_servers, and run the command again");
     }
     const StoreWording store = store_wording(context_.config);
     if (!store.member_advice.empty()) {

@@ -16,6 +16,7 @@
 #include "client/admin/host_examination.hpp"
 #include "client/admin/member_change.hpp"
 #include "client/api/admin_support.hpp"
+#include "client/api/admission.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -191,6 +192,9 @@ Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions&
 void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {
   const auto config = examine_configuration(options.patience, tell);
   const auto paths = examine_state(options.patience, tell);
+  if (config && paths) {
+    examine_ignored_configs(tell);
+  }
   examine_clock_source(tell);
   examine_platform(tell);
   if (config) {

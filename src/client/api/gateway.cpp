@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/gateway_request.hpp"
 #include "client/host/owner_state.hpp"
@@ -26,15 +27,20 @@ std::set<std::string> lock_places(const Config& config) {
   return places;
 }
 
+Result<ClientContext> context_of_gateway() {
+  auto context = ClientContext::load();
+  if (context ? context->config.embedded_default : lacks_config(standard_config_places())) {
+    return fail(Errc::bad_config,
+                "this gateway has no lock servers configured | copy the client's lock_servers and "
+                "remote_path to /etc/dex-lock/ on the gateway");
+  }
+  return context;
+}
+
 // The client's list is only compared. Connecting to it would let a restricted key reach any address
 // or directory.
 Result<void> check_same_locks(const ClientContext& context, const GatewayRequest& request,
                               Remarks& remarks) {
-  if (context.config.embedded_default) {
-    return fail(Errc::bad_config,
-                "this gateway has no lock servers configured, and would use its local locks | copy "
-                "the client's lock_servers and remote_path to /etc/dex-lock/ on the gateway");
-  }
   const auto is_path = [](const ServerEntry& entry) {
     return entry.capabilities.is_local || !entry.socket.path.empty();
   };
@@ -80,7 +86,7 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
                                  const std::function<bool(const std::string&)>& send,
                                  Remarks& remarks) {
   TRY_ASSIGN(auto request, parse_gateway_request(text));
-  TRY_ASSIGN(auto context, ClientContext::load());
+  TRY_ASSIGN(auto context, context_of_gateway());
   Remarks about_lists;
   TRY(check_same_locks(context, request, about_lists));
   GatewayCall& call = request.call;
@@ -92,6 +98,7 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
   }
   const bool acquires =
       call.kind == GatewayCall::Kind::acquire || call.kind == GatewayCall::Kind::restart;
+  TRY(acquires ? admit_request(context) : Result<void>());
   if (acquires || call.kind == GatewayCall::Kind::transfer) {
     OwnerState(context.paths.state(), key_file_name(call.name), kGatewayOwner).remove_stale();
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/enclosing_holds.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/api/loss_descriptor.hpp"
@@ -230,8 +231,10 @@ void LeaseSource::start_acquire(LeaseOptions options, JobOptions job, const std:
 std::shared_ptr<PreparedLocks> LeaseSource::prepare_locks(
     const std::vector<std::string>& names) const {
   auto known = std::make_shared<PreparedLocks>();
+  // The error appears only when a lock is requested, so a reservation can still be extended.
+  const auto admitted = admit_request(context->client);
   for (const std::string& name : names) {
-    if (const auto admitted = context->client.admit(name); admitted) {
+    if (admitted) {
       auto prepared = prepare_lease(engine->engine(), *context, {.name = name});
       prepared.enclosing = enclosing_holds(name);
       known->emplace(name, std::move(prepared));

@@ -85,7 +85,7 @@ std::optional<Result<T>> read_over(const std::shared_ptr<SharedEngine>& shared,
 template <class T>
 Result<T> read_for_lock(const std::string& name, milliseconds limit, const Client& client,
                         const StartRead<T>& start) {
-  TRY_ASSIGN(auto context, context_for_lock(name, client, /*warns=*/true));
+  TRY_ASSIGN(auto context, context_for_lock(name, client));
   if (const auto shared = SharedEngine::for_use(EngineUse::reading, context, false);
       shared && !shared->in_callback()) {
     if (auto answer = read_over(shared, start)) {
@@ -217,7 +217,7 @@ Result<void> Client::forget_jobs(const std::string& name, const std::string& key
 void async_store_schedule(const std::string& name, ScheduleUpdate update, std::stop_token stop,
                           std::function<void(Result<ScheduleOutcome>)> done) {
   const auto parsed = LockName::parse(name);
-  const auto source = parsed ? shared_source(&name) : std::unexpected(parsed.error());
+  const auto source = parsed ? shared_source() : std::unexpected(parsed.error());
   if (!source) {
     done(std::unexpected(source.error()));
     return;
@@ -239,7 +239,7 @@ Result<ScheduleOutcome> store_job_schedule(const std::string& name, const Schedu
 
 void async_store_outcome(const std::string& name, std::uint64_t token, const JobOutcome& outcome,
                          std::function<void(bool)> done) {
-  const auto source = shared_source(&name);
+  const auto source = shared_source();
   if (!source) {
     done(false);
     return;

@@ -11,6 +11,7 @@
 #include "base/escape.hpp"
 #include "base/invariant.hpp"
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/enclosing_holds.hpp"
 #include "client/api/shared_engine.hpp"
@@ -64,7 +65,9 @@ Result<LeaseSource> source_for_one(const LeaseOptions& options, const JobOptions
   TRY(LockName::parse(options.name));
   TRY(check_lease_options(options));
   TRY(check_job(options, job));
-  return shared_source(&options.name, client);
+  TRY_ASSIGN(auto source, shared_source(client));
+  TRY(admit_request(source.context->client));
+  return source;
 }
 
 Result<LeaseSource> source_for_any(const LeaseOptions& options,
@@ -74,7 +77,7 @@ Result<LeaseSource> source_for_any(const LeaseOptions& options,
   }
   TRY(check_names(names));
   TRY(check_lease_options(options));
-  return shared_source(nullptr, client);
+  return shared_source(client);
 }
 
 Result<LeaseSource> source_for_all(const LeaseOptions& options,

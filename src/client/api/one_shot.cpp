@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/interruptible_get_lock.hpp"
-#include "client/api/library_warnings.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -43,6 +43,9 @@ Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
   OwnerState state(context.paths.state(), lock_file, owner.key);
   TRY_ASSIGN(auto jobs, ParallelJobs::take_turn(state, owner, turn_limit));
   state.remove_stale();
+  if (!options.new_group) {
+    context = context_of_holder(std::move(context), state);
+  }
   std::string who = who_text(who_here(owner.pid, owner.command));
   return OwnerCall{std::move(context),
                    {name.text(), std::move(owner), std::move(who), std::move(state)},
@@ -86,9 +89,7 @@ Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
   if (is_watched) {
     interruption.start_watching();
   }
-  if (!is_monitor) {  // A monitor calls the commands for back-to-work.
-    warn_application(call.context);
-  }
+  TRY(admit_owner(call.context, call.lock.state));
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
     return start_get_lock(engine, call.lock, options, remarks, std::move(done), is_monitor);
@@ -224,9 +225,6 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   call.lock.is_left_alone = !call.jobs.may_release();
   ClientContext& context = call.context;
   remarks.warnings = context.config.warnings;
-  if (auto warning = context.fallback.warning()) {
-    remarks.warnings.push_back(std::move(*warning));
-  }
   if (context.config.embedded_default) {
     remarks.notes.push_back("lock scope: " + lock_scope_text(context.config));
   }

@@ -131,10 +131,4 @@ KeyOnLock survey_key_on(const std::string& name, const std::string& key) {
   return key_on_lock(name, key, states, wall_time_of(runtime));
 }
 
-bool is_silently_local() {
-  const auto context = ClientContext::load();
-  return context && context->config.embedded_default && !standard_config_places().local &&
-         !context->fallback.warning();
-}
-
 }  // namespace dexlock

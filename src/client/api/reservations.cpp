@@ -32,11 +32,7 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options, const Clien
     return fail(Errc::bad_argument,
                 "the duration of a reservation must be positive; omit it for one without an end");
   }
-  TRY_ASSIGN(auto source, shared_source(nullptr, client));
-  for (const std::string& name : names_to_reserve(options)) {
-    TRY(source.context->client.admit(name));
-  }
-  return source;
+  return shared_source(client);
 }
 
 Result<Reservations> end_reservations(const std::string& name,
@@ -104,7 +100,7 @@ void async_unreserve(const std::string& name, const std::optional<std::string>& 
   const auto source = [&]() -> Result<LeaseSource> {
     TRY(LockName::parse(name));
     TRY(key ? check_reservation_key(*key) : Result<void>());
-    return shared_source(&name, client);
+    return shared_source(client);
   }();
   if (!source) {
     report(std::unexpected(source.error()));

@@ -184,13 +184,20 @@ Result<std::string> own_state_directory() {
 
 namespace {
 
+// A server needs no configuration, and its clients then use the default remote_path.
+Result<std::filesystem::path> configured_store_path() {
+  if (lacks_config(standard_config_places())) {
+    return RemotePath().path;
+  }
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  return context.config.embedded_default ? context.paths.store_dir
+                                         : std::filesystem::path(context.config.remote_path.path);
+}
+
 Result<std::string> check_named_or_configured_store(const std::string& path) {
   std::filesystem::path place = path;
   if (place.empty()) {
-    TRY_ASSIGN(const auto context, ClientContext::load());
-    place = context.config.embedded_default
-                ? context.paths.store_dir
-                : std::filesystem::path(context.config.remote_path.path);
+    TRY_ASSIGN(place, configured_store_path());
     if (place.is_relative()) {
       const auto home = home_directory();
       place = home ? *home / place : place;

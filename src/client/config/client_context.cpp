@@ -10,7 +10,6 @@
 #include "base/try.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/config/hidden_config.hpp"
-#include "client/config/private_store.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
@@ -58,9 +57,6 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   const bool has_chosen = choose_place(config);
   TRY_ASSIGN(auto paths, local_paths_for(places));
   config.state_dir = paths.state_dir;
-  for (const std::string& warning : hidden_config_warnings(places, config, paths.state())) {
-    warn_once("warning: " + warning);
-  }
   HostMemory memory = memory_of_servers(paths.state(), config);
   if (config.of_client) {
     memory.use_for_client();
@@ -69,23 +65,8 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   if (const auto warning = has_chosen ? cluster_switch_warning(context) : std::nullopt) {
     warn_once(*warning);
   }
-  if (const auto found = find_private_store(places, context.present_config())) {
-    warn_once("warning: " + found->problem + " | " + found->remedy);
-  }
-  // After reconfigure has moved the local store to servers, the default leads to those servers.
-  if (context.config.embedded_default && !places.local &&
-      !context.memory.members().instead_of_listed()) {
-    context.fallback = LocalFallback(context.paths, context.memory.group().value_or(""));
-  }
+  context.ignored = ignored_configs(places, context.config, context.paths.state());
   return context;
-}
-
-Result<void> ClientContext::admit(const std::string& name) const {
-  auto allowed = fallback.check(name);
-  if (const auto warning = allowed ? fallback.warning() : std::nullopt) {
-    warn_once(*warning);
-  }
-  return allowed;
 }
 
 Config ClientContext::present_config() const {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/config/config.hpp"
-#include "client/config/local_fallback.hpp"
+#include "client/config/hidden_config.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/local_paths.hpp"
 #include "dexlock/error.hpp"
@@ -26,14 +26,11 @@ struct ClientContext {
   Config config;
   LocalPaths paths;
   HostMemory memory;
-  bool begins_anew = false;  // whatever group is remembered: a new one may be formed
-  LocalFallback fallback = {};
+  bool begins_anew = false;                 // whatever group is remembered: a new one may be formed
+  std::vector<IgnoredConfig> ignored = {};  // See admit_request().
 
   [[nodiscard]] static Result<ClientContext> load(
       const ConfigPlaces& places = standard_config_places());
-
-  // Refuses the lock `name`, or prints a warning, if it would be a local lock by mistake.
-  [[nodiscard]] Result<void> admit(const std::string& name) const;
 
   // With the members that the group has by now, as far as this host has heard.
   [[nodiscard]] Config present_config() const;

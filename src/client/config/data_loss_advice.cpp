@@ -17,13 +17,7 @@ namespace dexlock {
 namespace {
 
 std::string shell_assignment(std::string_view name, const std::string& value) {
-  const bool is_plain = std::ranges::all_of(value, [](char c) {
-    return is_ascii_alphanumeric(c) || std::string_view("/:@.,_-").contains(c);
-  });
-  // A quoted bar must not look like the end of a line of the message.
-  const std::string quoted =
-      with_each_replaced(with_each_replaced(value, "'", R"('\'')"), "| ", "|'' ");
-  return std::string(name) + '=' + (is_plain ? value : "'" + quoted + "'") + ' ';
+  return std::string(name) + '=' + pasteable_word(value) + ' ';
 }
 
 // Returns the start of a command line that uses the same locks and saved state as `config`.
@@ -66,6 +60,16 @@ std::string program_for(const Config& config) {
 }
 
 }  // namespace
+
+std::string pasteable_word(const std::string& text) {
+  const bool is_plain = std::ranges::all_of(text, [](char c) {
+    return is_ascii_alphanumeric(c) || std::string_view("/:@.,_-").contains(c);
+  });
+  // A quoted bar must not look like the end of a line of the message.
+  const std::string quoted =
+      with_each_replaced(with_each_replaced(text, "'", R"('\'')"), "| ", "|'' ");
+  return is_plain ? text : "'" + quoted + "'";
+}
 
 std::string data_loss_advice(const Config& config) {
   const std::string_view own = store_wording(config).data_loss_advice;

@@ -13,6 +13,9 @@
 
 namespace dexlock {
 
+// Quotes `text`, if necessary, for a shell command in a message.
+[[nodiscard]] std::string pasteable_word(const std::string& text);
+
 // Returns the steps that make the locks safe to use after their data was deleted or rolled back.
 [[nodiscard]] std::string data_loss_advice(const Config& config);
 // Returns the command that makes this host forget the group that it last used on these servers.

@@ -9,9 +9,6 @@
 
 #include "client/host/group_members.hpp"
 #include "client/host/host_memory.hpp"
-#include "client/host/known_tokens.hpp"
-#include "client/host/used_names.hpp"
-#include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
 namespace {
@@ -19,7 +16,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kListDigestChars = 32;
-constexpr std::size_t kSeenFileBytesMax = std::size_t{256} * 1024;
 
 StatePath moved_marker(const LocalPaths& paths, const std::string& group) {
   return paths.state() / "groups" / (group + ".moved");
@@ -63,8 +59,7 @@ std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
                                     .last_used = fs::file_time_type::min()});
     }
     group->only_clients = group->only_clients && HostMemory::client_marker(file).exists();
-    group->token_files.push_back(file.with_suffix(".tokens"));
-    for (const StatePath& one : {file, group->token_files.back(), file.with_suffix(".etcd")}) {
+    for (const StatePath& one : {file, file.with_suffix(".tokens"), file.with_suffix(".etcd")}) {
       const auto written = paths.host->written_at(one.path());
       group->last_used = std::max(group->last_used, written.value_or(group->last_used));
     }
@@ -96,54 +91,10 @@ std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& 
   return groups;
 }
 
-std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::string& local_group) {
-  const std::vector<UsedGroup> saved = saved_groups(paths);
-  std::vector<UsedGroup> groups;
-  for (const UsedGroup& group : saved) {
-    const auto home = std::ranges::find(saved, final_group(paths, group.id), &UsedGroup::id);
-    const UsedGroup& now = home != saved.end() ? *home : group;
-    if (!now.is_local && now.id != local_group) {
-      groups.emplace_back(group).servers = now.servers;
-    }
-  }
-  return groups;
-}
-
-bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::string& name) {
-  const std::string lock_file = key_file_name(name);
-  bool moved = false;
-  std::vector<std::string> seen_names{lock_file};
-  for (const StatePath& file : group.token_files) {
-    const KnownTokens tokens(file);
-    if (const auto token = tokens.find(lock_file); token && token->group == group.id) {
-      return true;
-    }
-    moved = moved || tokens.has_moved(lock_file);
-    seen_names.push_back(HostMemory::client_seen_name(file.path().stem().native(), lock_file));
-  }
-  // No tokens are saved for etcd, and version 0.1.0 saved none. The group that this file names is
-  // still correct after a reboot, unlike the rest of the file.
-  return !moved && std::ranges::any_of(seen_names, [&](const std::string& seen_name) {
-    const auto seen = (paths.state() / "seen" / seen_name).read(kSeenFileBytesMax);
-    return (seen && seen->contains("\ngroup " + group.id + ' ')) ||
-           is_used_name(paths.state(), group.id, seen_name);
-  });
-}
-
 Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
                               const std::string& to) {
   moved_marker(paths, to).remove();
   return from == to ? Result<void>() : moved_marker(paths, from).replace(to + '\n');
-}
-
-void note_lock_moved(const LocalPaths& paths, const std::string& from, const std::string& name) {
-  for (const UsedGroup& group : saved_groups(paths)) {
-    if (group.id == from || final_group(paths, group.id) == from) {
-      for (const StatePath& file : group.token_files) {
-        KnownTokens(file).note_moved(key_file_name(name), group.id);
-      }
-    }
-  }
 }
 
 std::string used_group_text(const UsedGroup& group) {

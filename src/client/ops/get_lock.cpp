@@ -130,17 +130,12 @@ class GetLock final : public LockOperation {
       remarks_.warnings.push_back(lapsed_text(lock.saved, at) + earlier_failure_text(lock));
       return GetOutcome{.reason = remarks_.warnings.back()};
     }
-    const LocalFallback& fallback = engine().context().fallback;
     if (!lock.is_held_at(at)) {  // Refusing a renewal would only stop running work.
-      TRY(fallback.check(name()));
       TRY(check_optional_key(call_.options.reservation_key));
       TRY(check_max_timeout(cluster().config(),
                             call_.options.timeout + call_.options.stop_timeout));
     }
     if (!lock.state.is_known()) {
-      if (auto warning = fallback.warning()) {
-        remarks_.warnings.push_back(std::move(*warning));
-      }
       TRY(lock.state.save(lock.saved));
     }
     return std::nullopt;

@@ -141,9 +141,6 @@ class ReleaseLock final : public OwnerRelease {
   // A caller that releases another owner's lock would otherwise assume that the lock is free. The
   // result does not depend on whether the servers respond.
   void report_holder() {
-    if (auto warning = engine().context().fallback.warning()) {
-      remarks_.warnings.push_back(std::move(*warning));
-    }
     run_step({.limit = kHolderLookupLimit,
               .begin = [this] { drive_as_bystander(false).view(); },
               .on_event = [this](const Event&) { end_step(); },
