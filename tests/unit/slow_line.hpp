@@ -41,9 +41,6 @@ class SlowLine {
   // Returns the number of connections that have been accepted.
   [[nodiscard]] int connections() const { return connections_; }
 
-  // From now on the server knows this verb no more than an earlier version would.
-  void spoil_verb(const char* verb) { spoiled_ = verb; }
-
  private:
   static sockaddr_un address_of(const std::string& path) {
     sockaddr_un address{};
@@ -87,15 +84,9 @@ class SlowLine {
     }
   }
 
-  bool copy(const UniqueFd& from, const UniqueFd& to) const {
+  static bool copy(const UniqueFd& from, const UniqueFd& to) {
     std::array<char, 65536> bytes{};
     const ssize_t got = ::read(from.get(), bytes.data(), bytes.size());
-    if (const char* verb = spoiled_; verb != nullptr && got > 0) {
-      const std::string_view text(bytes.data(), static_cast<std::size_t>(got));
-      for (auto at = text.find(verb); at != std::string_view::npos; at = text.find(verb, at)) {
-        bytes.at(at) = '_';
-      }
-    }
     return got > 0 &&
            ::send(to.get(), bytes.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL) == got;
   }
@@ -104,7 +95,6 @@ class SlowLine {
   std::string server_;
   std::chrono::milliseconds late_;
   std::chrono::milliseconds greeting_late_;
-  std::atomic<const char*> spoiled_ = nullptr;
   std::atomic<int> connections_ = 0;
   UniqueFd listener_;
   std::jthread thread_;  // the last: it uses the others
