@@ -380,7 +380,7 @@ function agent() {
   if (current === undefined || current.ended) {
     current = new Agent();
   } else {
-    current.variables?.warnOfChanges();
+    current.variables?.check();
   }
   return current;
 }

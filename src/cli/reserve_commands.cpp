@@ -123,14 +123,11 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
   if (const auto status = parse_words(app, words)) {
     return status;
   }
-  if (arguments.names.size() > 1 && !arguments.any) {
-    return usage_error(
-        unquoted_duration(app, words)
-            .value_or("reserve: give one lock name, or add --any to reserve one of several"));
-  }
-  // This is only a warning, because a pool may really have a lock named "d" or "min".
   if (const auto advice = unquoted_duration(app, words)) {
-    complain("warning: part of a duration seems to have become a lock name | " + *advice);
+    return usage_error(*advice + "; if a lock has such a name, put -- before the names");
+  }
+  if (arguments.names.size() > 1 && !arguments.any) {
+    return usage_error("reserve: give one lock name, or add --any to reserve one of several");
   }
   options.key = reservation_key_in(key);
   if (options.key.empty()) {

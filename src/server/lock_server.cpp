@@ -162,7 +162,6 @@ class Server final : public LockServer {
       tell(fmt::format("listening on {}", address.shown));
     }
     tell(*io);
-    warn_of_permissions();
     watch_certificates();
     return {};
   }
@@ -214,14 +213,6 @@ class Server final : public LockServer {
     }
   }
 
-  void warn_of_permissions() const {
-    if (options_.permissions) {
-      for (const std::string& warning : options_.permissions->warnings()) {
-        complain(warning);
-      }
-    }
-  }
-
   Result<void> load_files() {
     auto tls = options_.tls ? make_tls(TlsSide::server, *options_.tls) : TlsContext();
     if (!tls) {
@@ -238,7 +229,6 @@ class Server final : public LockServer {
         return std::unexpected(permissions.error());
       }
       use_permissions(std::move(*permissions));
-      warn_of_permissions();
     }
     tls_ = std::move(*tls);
     return {};

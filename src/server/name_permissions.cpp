@@ -91,10 +91,10 @@ Result<NamePermissions> NamePermissions::parse(std::string_view bytes,
     }
     if (seems_to_lack_quotes(line, *words)) {
       const std::string why =
-          "this line gives " + std::string(words->back() == kAll ? "all locks" : "access") +
+          "this line would give " + std::string(words->back() == kAll ? "all locks" : "access") +
           " to a client named " + quoted_text(client) +
           ", because a name ends at the first space; put the client's whole name in quotes";
-      permissions.warnings_.push_back("warning: " + refuse_config(file, line, why).error().text);
+      return refuse_config(file, line, why);
     }
     if (!permissions.prefixes_.emplace(client, std::move(*words)).second) {
       return refuse_word(client,

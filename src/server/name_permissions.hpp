@@ -34,12 +34,9 @@ class NamePermissions {
   [[nodiscard]] bool may_list(const std::string& client) const;
   // Returns true if `other` gives this client the same prefixes.
   [[nodiscard]] bool same_for(const std::string& client, const NamePermissions& other) const;
-  // Returns a message for each line that is valid, but probably lacks quotes around the name.
-  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   std::map<std::string, std::vector<std::string>> prefixes_;
-  std::vector<std::string> warnings_;
 };
 
 }  // namespace dexlock

@@ -69,10 +69,22 @@ printed_once() {
   done
 }
 
-@test "Python and Node.js name a variable that changes after their first call, and keep their locks" {
+@test "Python and Node.js refuse new requests after a variable has changed that selects the locks" {
   for program in in_python in_node; do
-    run -0 "$program" a DEXLOCK_SERVERS="dir:$PLACE/late" b DEXLOCK_STATE="$PLACE/late" PGPASSWORD=unused c
-    printed_once "DEXLOCK_SERVERS has changed"
+    for change in DEXLOCK_SERVERS="dir:$PLACE/late" DEXLOCK_CONF="$PLACE" DEXLOCK_LOCAL=1 DEXLOCK_GROUP=other; do
+      run -1 "$program" a "$change" b
+      [[ $output == *"${change%%=*} has changed"*"set the variable before the first call"* ]]
+    done
+    run -1 "$program" DEXLOCK_LOCAL=1 a DEXLOCK_STATE="$PLACE/late" b
+    [[ $output == *"DEXLOCK_STATE has changed"* ]]
+  done
+  run -0 dex-lock list
+  [[ $output != *$'\nb '* && ! -e late ]]
+}
+
+@test "Python and Node.js name another variable that changes after their first call, and keep their locks" {
+  for program in in_python in_node; do
+    run -0 "$program" a DEXLOCK_STATE="$PLACE/late" b PGPASSWORD=unused c
     printed_once "DEXLOCK_STATE has changed"
     [[ $output != *PGPASSWORD* && ! -e late ]]
   done

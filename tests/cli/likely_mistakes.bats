@@ -12,20 +12,23 @@ teardown() {
   place_teardown
 }
 
-@test "a reservation gets a warning if the unit of its duration becomes a lock name" {
-  run -0 dex-lock reserve --any one two --as ci --for 2 hours
-  [[ $output == *"warning: "*"needs quotes: --for '2 hours'"* ]]
-  run -0 dex-lock reserve --any --for '2 hours' one two --as ci
-  [[ $output != *"needs quotes"* ]]
+@test "reserve refuses a duration whose unit would become a lock name" {
+  run -64 dex-lock reserve --any one two --as ci --for 2 hours
+  [[ $output == *"needs quotes: --for '2 hours'"*"put -- before the names"* ]]
+  dex-lock reserve --any --for '2 hours' one two --as ci
+  [ "$(dex-lock reserve --any --as ci --for 60 -- hours days)" = hours ]
 }
 
-@test "a server warns about client names that seem to lack quotes, at startup and on reload" {
-  printf '%s\n' 'web1 web/ deploy' '"Web" Deploy 1 *' 'admin *' 'ci build deploy' 'Ops Jobs/ Deploy' \
-    'backup host *' 'Build Agent ci/' 'runner 2 ci/' >permissions
+@test "a server refuses client names that seem to lack quotes, at startup and on reload" {
+  for line in 'backup host *' 'Build Agent ci/' 'runner 2 ci/'; do
+    echo "$line" >permissions
+    run -78 within "$PATIENCE" dex-lock serve --store refused --listen "unix:$PLACE/a.sock" --permissions permissions
+    [[ $output == *"line 1: this line would give "*"in quotes"* ]]
+  done
+  printf '%s\n' 'web1 web/ deploy' '"Web" Deploy 1 *' 'admin *' 'ci build deploy' 'Ops Jobs/ Deploy' >permissions
   serve a --listen "unix:$PLACE/a.sock" --permissions permissions
-  eventually grep -q 'line 8' a.err
-  [ "$(grep -o 'line [0-9]' a.err | xargs)" = 'line 6 line 7 line 8' ]
   echo 'Backup Host 1 *' >permissions
   kill -HUP "${PID[a]}"
-  eventually grep -q 'line 1: this line gives all locks to a client named "Backup".*quotes' a.err
+  eventually grep -q 'line 1: this line would give all locks to a client named "Backup".*quotes' a.err
+  runs a
 }

@@ -52,7 +52,7 @@ class Connection:
         if running is None or running.ended or running.program != os.getpid() or id(self) not in running.users:
             return call_shielded(self._join)
         if running.variables is not None:
-            running.variables.warn_of_changes()
+            running.variables.check()
         return running
 
     def close(self) -> None:

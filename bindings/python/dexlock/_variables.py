@@ -1,4 +1,4 @@
-"""Warns of environment variables that have changed since the default client's agent started.
+"""Notices environment variables that have changed since the default client's agent started.
 
 The agent keeps its environment. Starting another one would move the locks of programs that are already deployed.
 """
@@ -9,13 +9,17 @@ import os
 import sys
 from typing import Dict, Iterable
 
+from ._errors import Error
 from ._handlers import reraise_if_from_handler
 from ._settings import current_environment
 
-COMMON_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME",
-                    "XDG_CONFIG_HOME", "DEXLOCK_GROUP")
+# These variables exist only to select the locks. The others can have further uses in a program, so a change only warns.
+SELECTING_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_GROUP")
+COMMON_VARIABLES = ("DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME", "XDG_CONFIG_HOME")
+REFUSAL = ("%s has changed since this program's first call to dexlock, so the default client would use other locks than "
+           "it selects; set the variable before the first call, or create a dexlock.Client with the new settings")
 WARNING = """dex-lock: warning: %s has changed since this program's first call to dexlock, and the change is ignored
-  the program keeps its earlier locks and credentials, so a program with the new value may hold the same locks
+  the program keeps its earlier locks and credentials
   set the variable before the first call, or create a dexlock.Client with the new settings
 """
 
@@ -25,13 +29,22 @@ class StartVariables:
     def __init__(self) -> None:
         self._at_start = current_environment()
         self._unreported: Dict[str, bool] = dict.fromkeys(COMMON_VARIABLES, True)
+        is_local = self._at_start.get("DEXLOCK_LOCAL", "") not in ("", "0")
+        self._selecting = SELECTING_VARIABLES + (("DEXLOCK_STATE",) if is_local else ())
+
+    def check(self) -> None:
+        """Raises an error if the environment now selects other locks than the agent uses."""
+        for name in self._selecting:
+            if os.environ.get(name) != self._at_start.get(name):
+                raise Error(REFUSAL % name, "bad_config")
+        self._warn_of_changes()
 
     def watch(self, names: Iterable[str]) -> None:
         """Adds the variables of the configured servers. Calls may have been made before the agent named them."""
         self._unreported.update(dict.fromkeys(names, True))
-        self.warn_of_changes()
+        self._warn_of_changes()
 
-    def warn_of_changes(self) -> None:
+    def _warn_of_changes(self) -> None:
         for name in self._unreported.copy():
             # Only one thread can remove the name.
             if os.environ.get(name) != self._at_start.get(name) and self._unreported.pop(name, False):
