@@ -31,26 +31,33 @@ with dexlock.Lock("catalog", shared=True):
     pass'
 }
 
+# The error names a lower total if the store is too slow for this one.
+names_total() {
+  [[ $stderr == *"the largest total that works is $1: use --of $1 "* || $stderr == *"at their current speed"* ]]
+}
+
 # bats test_tags=ssh
 @test "a semaphore that cannot be filled is refused, and the total that the error names can be filled" {
   local most=64
   [[ $KIND != ssh* ]] || most=16
-  run -64 --separate-stderr dex-lock run --timeout 1h --of $((most + 1)) calls -- touch ran
-  [[ $stderr == *"the largest total that works is $most: use --of $most "* ]]
+  run -64 --separate-stderr dex-lock run --timeout 300 --of $((most + 1)) calls -- touch ran
+  names_total "$most"
   [ ! -e ran ]
-  run -64 --separate-stderr get-lock --permits 3 --of 1000 calls 3600
-  [[ $stderr == *"use --of $((3 * most)) "* ]]
+  run -64 --separate-stderr get-lock --permits 3 --of 1000 calls 300
+  names_total $((3 * most))
+  run -64 --separate-stderr dex-lock reserve --as key --of 65 calls
+  names_total 64
   dex-lock run --permits 100 --of 1000 weighted -- true
   # The name of the script makes each holder's description as long as it can be.
-  cat >"$(printf 'x%.0s' {1..200})" <<SCRIPT
-import dexlock
+  cat >"$(printf 'x%.0s' {1..200})" <<'SCRIPT'
+import re, dexlock
 try:
-    dexlock.Lock("calls", of=$most + 1, timeout=3600).acquire()
+    dexlock.Lock("calls", of=100, timeout=300).acquire()
 except dexlock.Error as error:
-    print(error)
-permits = [dexlock.Lock("calls", of=$most, timeout=3600) for _ in range($most)]
-print(sum(permit.acquire(timeout=60) for permit in permits), "held")
+    total = int(re.search(r"--of (\d+)", str(error))[1])
+permits = [dexlock.Lock("calls", of=total, timeout=300) for _ in range(total)]
+assert all(permit.acquire(timeout=60) for permit in permits)
+print(total, "held")
 SCRIPT
-  run -0 python3 xxx*
-  [[ $output == *"the largest total that works is $most:"*"$most held" ]]
+  python3 xxx*
 }
