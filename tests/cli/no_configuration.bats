@@ -38,13 +38,18 @@ with_servers() {
   [[ ! -e ran && ! -e state/store ]]
 }
 
+# The supervisor reports a problem with its servers after ten seconds.
+# bats test_tags=long
 @test "a failover supervisor starts nothing without a configuration" {
   mkdir -p home/.config/dex-lock/failover
   : >home/.config/dex-lock/failover/web.conf
   printf '#!/bin/sh\n[ "$1" != start ] || touch "%s/ran"\n' "$PLACE" >home/.config/dex-lock/failover/web
   chmod +x home/.config/dex-lock/failover/web
-  run -78 within "$PATIENCE" dex-lock failover run web
-  [[ $output == *"no lock servers are configured"* && ! -e ran ]]
+  beside supervisor dex-lock failover run web
+  eventually grep -q "web: no lock servers are configured" supervisor.err
+  kill "${PID[supervisor]}"
+  status_of supervisor
+  [ ! -e ran ]
 }
 
 @test "both commands in the error work when they are pasted, and lead to the same locks" {
