@@ -37,8 +37,8 @@ void label_with_mount(const std::filesystem::path& file);
 // absolute and have no links.
 [[nodiscard]] std::optional<std::string> mounted_at(const std::filesystem::path& path);
 
-// Returns the mount point above `path` if it is a tmpfs that other processes do not see. A container
-// counts as a machine of its own. The end of `path` need not exist.
+// Returns the mount point above `path` if it is a tmpfs that other processes do not see. A
+// container counts as a machine of its own. The end of `path` need not exist.
 [[nodiscard]] std::optional<std::string> private_mount_of(const std::filesystem::path& path);
 
 }  // namespace dexlock
