@@ -18,7 +18,12 @@ has_run() { # ORDER
 }
 
 @test "an old key stays finished until it is reset or pruned, and moves with its lock" {
-  [ "$(finish_orders 1 325 | wc -l)" -eq 325 ]
+  # A directory fills the list much faster than some stores do.
+  mkdir before
+  echo "dir:$PLACE/store-before" >before/lock_servers
+  [ "$(DEXLOCK_CONF=$PLACE/before on_new_host finish_orders 1 285 | wc -l)" -eq 285 ]
+  on_new_host dex-lock migrate --from before --to conf shop/mail
+  [ "$(finish_orders 286 325 | wc -l)" -eq 40 ]
   [ -z "$(finish_orders 1 3)" ]
   run -9 on_new_host dex-lock run --try --once order-1 --done-exit-code 9 shop/mail -- true
   dex-lock once shop/mail order-1
