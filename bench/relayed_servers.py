@@ -1,6 +1,7 @@
 """Starts lock servers behind relays, for bench/cold, bench/keeper and bench/plain-ssh."""
 
 import contextlib
+import getpass
 import os
 import pathlib
 import subprocess
@@ -49,4 +50,4 @@ def ssh(servers: Servers, idle: int = 60) -> None:
                       % (key, servers.directory))
     hosts = [servers.start("ssh", "AuthorizedKeysFile %s.pub" % key).removeprefix("ssh://") for _ in range(SERVERS)]
     servers.configure(*hosts, DEXLOCK_KEEPER_IDLE=str(idle))
-    (servers.directory / "conf/sshopt").write_text("-F %s\n" % config)
+    (servers.directory / "conf/sshopt").write_text("-F %s -l %s\n" % (config, getpass.getuser()))

@@ -28,6 +28,7 @@ ClientContext Host::context_for(const std::vector<std::string>& addresses) {
   Config config;
   config.servers = std::move(*entries);
   config.list = "lock_servers";
+  config.ssh_options = {"-l", "locks"};
   config.fast_ballots = sim_.scenario.fast_ballots;
   LocalPaths paths{.state_dir = kStateDirectory, .store_dir = "/dev/null/store", .host = &files};
   HostMemory memory = memory_of_servers(paths.state(), config);

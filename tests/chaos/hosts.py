@@ -219,7 +219,7 @@ class Client:
         os.makedirs(conf)
         self.use(servers)
         servers = [s for s in servers if not s.native]
-        write(os.path.join(conf, "sshopt"), "-F %s/ssh_config\n" % self.folder)
+        write(os.path.join(conf, "sshopt"), "-F %s/ssh_config -l root\n" % self.folder)
         write(os.path.join(conf, "remote_path"), "locks\n")
         write(os.path.join(self.folder, "known_hosts"),
               "".join("%s %s\n" % (s.name, s.public) for s in servers))

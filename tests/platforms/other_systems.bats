@@ -9,6 +9,7 @@ setup() {
   export DEXLOCK_CONF=$PLACE/conf LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server DEXLOCK_KEEPER_IDLE=0
   mkdir conf s1
   echo s1 >conf/lock_servers
+  echo -l locks >conf/sshopt
 }
 
 teardown() {

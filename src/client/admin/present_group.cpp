@@ -11,6 +11,7 @@
 
 #include "base/try.hpp"
 #include "client/config/named_group.hpp"
+#include "client/config/personal_address.hpp"
 #include "client/host/used_groups.hpp"
 #include "protocol/record/quorum.hpp"
 
@@ -368,6 +369,7 @@ Result<void> check_no_survivor_is_missed(const ServerQueries& present, const Ser
 
 Result<void> check_stores_can_join(const BlockingQueries& target, const Group& group) {
   std::map<std::string, std::string> address_by_id;
+  std::vector<ServerEntry> joining;
   for (std::size_t index = 0; index < target.size(); ++index) {
     const ConnectionState& one = target.server(index);
     const ServerIdentity& identity = one.greeting->identity;
@@ -386,8 +388,13 @@ Result<void> check_stores_can_join(const BlockingQueries& target, const Group& g
                               "a new server, empty that directory on the new server",
                               first->second, one.shown));
     }
+    if (!std::ranges::binary_search(group.members, identity.incarnation)) {
+      joining.push_back(target.config().servers[index]);
+    }
   }
-  return {};
+  const std::string refusal =
+      personal_address_refusal("cannot add a server", target.config(), joining);
+  return refusal.empty() ? Result<void>() : fail(Errc::bad_config, refusal);
 }
 
 }  // namespace dexlock

@@ -33,7 +33,8 @@ struct PresentGroup {
 // different groups.
 [[nodiscard]] Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target);
 
-// Fails if a store is listed twice, or is reserved for a group other than `group`.
+// Fails if a store is listed twice, is reserved for a group other than `group`, or would join at an
+// address that differs between users.
 [[nodiscard]] Result<void> check_stores_can_join(const BlockingQueries& target, const Group& group);
 
 // `target` is connected to every server of the new list, and `from` is the operator's --from.

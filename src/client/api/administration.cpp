@@ -15,8 +15,10 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/admin/member_change.hpp"
+#include "client/admin/move_notice.hpp"
 #include "client/api/admin_support.hpp"
 #include "client/api/admission.hpp"
+#include "client/api/former_group.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -36,9 +38,24 @@ std::vector<std::string> usual_list() {
   return config && !config->embedded_default ? shown_names(*config) : std::vector<std::string>();
 }
 
+// Repairs work with any list, and do not change which group the configuration is bound to.
+Result<ClientContext> repair_context(const ConfigPlaces& places = standard_config_places()) {
+  TRY_ASSIGN(auto context, ClientContext::load(places));
+  context.binding = {};
+  return context;
+}
+
+// Commands that read or change many locks must not mistake another group for the usual one.
+Result<ClientContext> checked_context(
+    std::chrono::milliseconds limit = InspectorOptions().patience) {
+  TRY_ASSIGN(auto context, ClientContext::load());
+  TRY(check_group_unchanged(context, limit));
+  return context;
+}
+
 Result<ClientContext> context_of(const std::optional<std::string>& dir, std::string_view option) {
   if (!dir) {
-    return ClientContext::load();
+    return repair_context();
   }
   std::error_code error;
   if (dir->empty() || !std::filesystem::is_directory(*dir, error)) {
@@ -46,7 +63,7 @@ Result<ClientContext> context_of(const std::optional<std::string>& dir, std::str
                 std::string(option) + " " + with_passwords_hidden(*dir) +
                     ": not a directory; specify the directory that contains the lock_servers file");
   }
-  return ClientContext::load(
+  return repair_context(
       {.explicit_dir = *dir, .installation_dir = {}, .user_dir = {}, .system_dir = {}});
 }
 
@@ -65,13 +82,13 @@ Result<BothContexts> contexts_of(const MigrationOptions& options) {
 
 Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
     const ReconfigurationOptions& options) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, repair_context());
   const auto runtime = std::make_shared<SystemRuntime>();
   return prepare_reconfiguration(*runtime, context, options, usual_list(), runtime);
 }
 
 Result<ReconfigurationPlan> preview_reconfiguration(const ReconfigurationOptions& options) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, repair_context());
   SystemRuntime runtime;
   return preview_reconfiguration(runtime, context, options, usual_list());
 }
@@ -82,20 +99,20 @@ Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options) {
 
 Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options,
                                                   const std::vector<std::string>& patterns) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, checked_context());
   const auto runtime = std::make_shared<SystemRuntime>();
   return prepare_pruning(*runtime, context, options, patterns, runtime);
 }
 
 Result<RetiredServer> retire_server(const std::string& server) {
   TRY(parse_server_entry(server));
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, repair_context());
   SystemRuntime runtime;
   return retire_server(runtime, context, server);
 }
 
 Result<void> declare_restored(std::uint64_t above) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, repair_context());
   SystemRuntime runtime;
   return declare_restored(runtime, context, above);
 }
@@ -158,7 +175,11 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
                                                  Remarks& remarks) {
   TRY_ASSIGN(const auto both, contexts_of(options));
   SystemRuntime runtime;
-  return begin_migration(runtime, both.from, both.to, options, remarks);
+  TRY_ASSIGN(auto names, begin_migration(runtime, both.from, both.to, options, remarks));
+  if (const auto published = publish_move(runtime, both.from, both.to); !published) {
+    remarks.warnings.push_back(published.error().text);
+  }
+  return names;
 }
 
 Result<void> give_up_migration(const std::optional<std::string>& from) {
@@ -179,7 +200,7 @@ Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& optio
 Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions& options,
                                                          const std::optional<KeeperUse>& keeper,
                                                          bool limits_grow) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY_ASSIGN(const auto context, checked_context(options.patience));
   struct Resources {
     std::optional<KeeperPool> pool;
     SystemRuntime runtime;
@@ -204,6 +225,12 @@ void examine(const ExamineOptions& options, const std::function<void(const Diagn
       memory = memory_of_servers(paths->state_dir, *config);
       if (const auto news = memory->news()) {
         tell({.grade = Grade::warn, .check = "group", .text = *news});
+      }
+      const auto context = ClientContext::load();
+      if (const auto same =
+              context ? check_group_unchanged(*context, options.patience) : Result<void>();
+          !same) {
+        tell({.grade = Grade::fail, .check = "identity", .text = same.error().text});
       }
     }
     SystemRuntime runtime;

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <utility>
 
 #include "base/try.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/former_group.hpp"
 #include "client/api/gateway_request.hpp"
 #include "client/host/owner_state.hpp"
 #include "client/ops/read_record.hpp"
@@ -80,6 +82,20 @@ Result<void> check_same_locks(const ClientContext& context, const GatewayRequest
                           describe(context.config), describe(wanted)));
 }
 
+// A client may still expect the group whose locks `migrate --all` has moved to this one.
+void follow_move(CallEngine& engine, GatewayCall& call) {
+  const ClientContext& context = engine.engine().context();
+  if (call.group.empty() || call.group == context.config.expected_group(context.memory.group())) {
+    return;
+  }
+  const auto notice = engine.run<Record>([&call](Engine& on, auto done) {
+    return start_read(on, moved_from_lock(call.group), call.limit / 2, std::move(done));
+  });
+  if (notice && is_notice_of_move(*notice)) {
+    call.group = engine.engine().cluster().group()->id;
+  }
+}
+
 }  // namespace
 
 Result<void> answer_shell_client(std::string_view text, const std::optional<KeeperUse>& keeper,
@@ -87,17 +103,21 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
                                  Remarks& remarks) {
   TRY_ASSIGN(auto request, parse_gateway_request(text));
   TRY_ASSIGN(auto context, context_of_gateway());
+  GatewayCall& call = request.call;
+  const bool acquires =
+      call.kind == GatewayCall::Kind::acquire || call.kind == GatewayCall::Kind::restart;
+  const bool is_of_holder = !acquires && call.kind != GatewayCall::Kind::check;
+  if (is_of_holder) {
+    context = context_of_held_group(std::move(context), call.group, call.limit / 4);
+  }
   Remarks about_lists;
   TRY(check_same_locks(context, request, about_lists));
-  GatewayCall& call = request.call;
   const bool expects_group = context.config.group || context.memory.group();
   // A gateway without state must not form a group for a client that requires another. A request
   // never replaces the group that the gateway already expects.
   if (request.is_group_configured && !expects_group) {
     context.config.group = NamedGroup{.id = call.group, .origin = "the client's configuration"};
   }
-  const bool acquires =
-      call.kind == GatewayCall::Kind::acquire || call.kind == GatewayCall::Kind::restart;
   TRY(acquires ? admit_request(context) : Result<void>());
   if (acquires || call.kind == GatewayCall::Kind::transfer) {
     OwnerState(context.paths.state(), key_file_name(call.name), kGatewayOwner).remove_stale();
@@ -115,6 +135,9 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
       send(gateway_reply_text({.group = "-"}));
       return {};
     }
+  }
+  if (!is_of_holder && !request.is_group_configured) {
+    follow_move(engine, call);
   }
   TRY_ASSIGN(const auto reply, run_gateway_call(engine.handle(), call, about_servers));
   remarks.warnings = about_servers.warnings;

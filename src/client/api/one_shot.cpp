@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/former_group.hpp"
 #include "client/api/interruptible_get_lock.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
@@ -52,6 +53,16 @@ Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
                    std::move(jobs)};
 }
 
+// A holder stays with its group after the configuration has changed. A release also has to reach a
+// hold that the owner has given up.
+void follow_hold(OwnerCall& call, bool releases) {
+  const auto saved = call.context.binding.is_pending() ? call.lock.state.load() : std::nullopt;
+  if (saved && (saved->token.value != 0 || (releases && saved->maybe_listed))) {
+    const auto limit = std::chrono::ceil<std::chrono::milliseconds>(saved->lease / 10);
+    call.context = context_of_held_group(std::move(call.context), saved->group, limit);
+  }
+}
+
 CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& keeper,
                       Remarks& remarks) {
   return {call.context, call.lock.name, {.keeper = keeper, .remarks = &remarks}};
@@ -90,6 +101,7 @@ Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
     interruption.start_watching();
   }
   TRY(admit_owner(call.context, call.lock.state));
+  follow_hold(call, /*releases=*/false);
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
     return start_get_lock(engine, call.lock, options, remarks, std::move(done), is_monitor);
@@ -191,6 +203,7 @@ Result<void> release_lock(const OneShotOptions& options, Remarks& remarks) {
     call.jobs.keep_hold(call.lock.state, remarks);
     return {};
   }
+  follow_hold(call, /*releases=*/true);
   auto released =
       engine_for(call, options.keeper, remarks).run<void>([&](Engine& engine, auto done) {
         return start_release_lock(engine, call.lock, remarks, std::move(done));
@@ -209,6 +222,7 @@ Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
   if (!call.jobs.may_release()) {
     return ChangeOutcome{.done = false, .reason = "the lock is " + call.jobs.holder_text()};
   }
+  follow_hold(call, /*releases=*/false);
   return engine_for(call, std::nullopt, remarks).run<ChangeOutcome>([&](Engine& engine, auto done) {
     return start_handover(engine, call.lock, to, std::move(done));
   });
@@ -229,6 +243,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
     remarks.notes.push_back("lock scope: " + lock_scope_text(context.config));
   }
   const auto former = options.new_group ? context.memory.group() : std::nullopt;
+  const bool switches = context.former_group().has_value();
   context.begins_anew = options.new_group;
   CallEngine own = engine_for(call, std::nullopt, remarks);
   const auto formed = own.run<void>([&](Engine& engine, auto done) {
@@ -246,7 +261,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   } else if (context.config.servers.front().capabilities.restore == Restore::raises_epoch &&
              group.epoch > Epoch{1}) {
     context.memory.link_state().remove();  // `restored` raises the epoch, but not the revision.
-  } else {
+  } else if (!switches) {
     remarks.warnings.push_back(
         "no new group was formed, because the lock servers still store group " + group.id +
         " and its locks. If they have lost data, " + data_loss_advice(context.config));

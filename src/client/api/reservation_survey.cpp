@@ -10,8 +10,8 @@
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
 #include "client/api/availability_verdict.hpp"
+#include "client/api/former_group.hpp"
 #include "client/config/client_context.hpp"
-#include "client/config/cluster_switch.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
@@ -79,6 +79,7 @@ std::optional<Error> key_survey_gap(const std::vector<ServerScan>& scans, std::s
 Result<KeySurvey> survey_key(const std::string& key) {
   TRY(check_reservation_key(key));
   TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY(check_group_unchanged(context, kKeySurveyConnectLimit));
   SystemRuntime runtime;
   QueryLimits limits{.answer = kKeySurveyConnectLimit,
                      .connect = kKeySurveyConnectLimit,
@@ -101,9 +102,6 @@ Result<KeySurvey> survey_key(const std::string& key) {
     }
   });
   survey.incomplete = key_survey_gap(scans, servers.group.empty() ? 0 : servers.majority);
-  if (survey.locks.empty()) {
-    warn_of_reservation_elsewhere(context, "any lock");
-  }
   return survey;
 }
 

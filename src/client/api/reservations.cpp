@@ -5,7 +5,6 @@
 #include "client/api/async_calls.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/shared_source.hpp"
-#include "client/config/cluster_switch.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/reservation_ops.hpp"
 #include "client/ops/stored_value.hpp"
@@ -38,13 +37,9 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options, const Clien
 Result<Reservations> end_reservations(const std::string& name,
                                       const std::optional<std::string>& key, const Client& client) {
   TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
-  auto ended = call.run<Reservations>([&](Engine& engine, auto done) {
+  return call.run<Reservations>([&](Engine& engine, auto done) {
     return start_unreserve(engine, name, key, std::move(done));
   });
-  if (ended && ended->empty()) {
-    warn_of_reservation_elsewhere(call.engine().context(), name);
-  }
-  return ended;
 }
 
 }  // namespace

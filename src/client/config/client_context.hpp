@@ -4,10 +4,12 @@
 // Threads: plain value.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/config/config.hpp"
+#include "client/config/group_binding.hpp"
 #include "client/config/hidden_config.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/local_paths.hpp"
@@ -26,6 +28,7 @@ struct ClientContext {
   Config config;
   LocalPaths paths;
   HostMemory memory;
+  GroupBinding binding = {};
   bool begins_anew = false;                 // whatever group is remembered: a new one may be formed
   std::vector<IgnoredConfig> ignored = {};  // See admit_request().
 
@@ -34,8 +37,12 @@ struct ClientContext {
 
   // With the members that the group has by now, as far as this host has heard.
   [[nodiscard]] Config present_config() const;
+  // Returns the only group that may be used, if the configuration has changed since its last use.
+  [[nodiscard]] std::optional<FormerGroup> former_group() const {
+    return begins_anew ? std::nullopt : binding.former(config);
+  }
   // Saves the group that the list has led to. Returns the warnings that are due if this host has
-  // just formed the group, or uses it for the first time.
+  // just formed the group.
   [[nodiscard]] Result<std::vector<std::string>> remember(const ReachedGroup& reached) const;
 };
 

@@ -20,10 +20,10 @@ std::string shell_assignment(std::string_view name, const std::string& value) {
   return std::string(name) + '=' + pasteable_word(value) + ' ';
 }
 
-// Returns the start of a command line that uses the same locks and saved state as `config`.
-std::string program_for(const Config& config) {
-  const bool is_external_store = !store_wording(config).data_loss_advice.empty();
-  if (!config.of_client || !is_external_store) {
+}  // namespace
+
+std::string command_for(const Config& config) {
+  if (!config.of_client) {
     return "dex-lock";
   }
   std::string line;
@@ -41,14 +41,17 @@ std::string program_for(const Config& config) {
     line += shell_assignment("DEXLOCK_CONF", config.source);
   }
   if (!config.list.starts_with('/')) {
-    const ServerEntry& entry = config.servers.front();
-    const PublicAddress address =
-        entry.backend->public_address(entry).value_or(PublicAddress{entry.shown});
-    if (!address.password_variable.empty()) {  // The shell stops with this text if it is unset.
-      line +=
-          fmt::format("{0}=\"${{{0}:?set it to the password first}}\" ", address.password_variable);
+    std::string list;
+    for (const ServerEntry& entry : config.servers) {
+      const PublicAddress address =
+          entry.backend->public_address(entry).value_or(PublicAddress{entry.shown});
+      if (!address.password_variable.empty()) {  // The shell stops with this text if it is unset.
+        line += fmt::format("{0}=\"${{{0}:?set it to the password first}}\" ",
+                            address.password_variable);
+      }
+      list += (list.empty() ? "" : " ") + address.text;
     }
-    line += shell_assignment("DEXLOCK_SERVERS", address.text);
+    line += shell_assignment("DEXLOCK_SERVERS", list);
   }
   if (config.group) {
     line += shell_assignment("DEXLOCK_GROUP", config.group->id);
@@ -58,8 +61,6 @@ std::string program_for(const Config& config) {
   }
   return line + "dex-lock";
 }
-
-}  // namespace
 
 std::string pasteable_word(const std::string& text) {
   const bool is_plain = std::ranges::all_of(text, [](char c) {
@@ -75,11 +76,12 @@ std::string data_loss_advice(const Config& config) {
   const std::string_view own = store_wording(config).data_loss_advice;
   return own.empty() ? start_over_advice()
                      : with_each_replaced(std::string(own), "dex-lock restored",
-                                          program_for(config) + " restored");
+                                          command_for(config) + " restored");
 }
 
 std::string new_group_command(const Config& config) {
-  return program_for(config) + " init-lock --new-group";
+  const bool is_external_store = !store_wording(config).data_loss_advice.empty();
+  return (is_external_store ? command_for(config) : "dex-lock") + " init-lock --new-group";
 }
 
 }  // namespace dexlock

@@ -21,4 +21,7 @@ namespace dexlock {
 // Returns the command that makes this host forget the group that it last used on these servers.
 [[nodiscard]] std::string new_group_command(const Config& config);
 
+// Returns the start of a command line that uses the same locks and saved state as `config`.
+[[nodiscard]] std::string command_for(const Config& config);
+
 }  // namespace dexlock

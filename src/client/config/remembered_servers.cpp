@@ -1,11 +1,9 @@
 #include "client/config/remembered_servers.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdlib>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -25,27 +23,6 @@ std::string servers_text(const Config& config, const std::string& remote_path) {
   return servers;
 }
 
-KnownPlaces places_of(const StatePath& state_dir, const Config& config) {
-  std::vector<std::string> hosts;
-  std::set<std::string> places;
-  for (const ServerEntry& entry : config.servers) {
-    const ServerPlace place = entry.backend->place(entry, config);
-    hosts.push_back(place.host);
-    if (place.directory) {
-      places.insert(*place.directory);
-    }
-  }
-  if (places.empty()) {
-    return {};
-  }
-  std::ranges::sort(hosts);
-  const std::string usual = RemotePath().path;
-  return {state_dir / "groups",
-          fmt::format("{}", fmt::join(hosts, "\n")),
-          fmt::format("{}", fmt::join(places, ", ")),
-          {HostMemory::group_file(state_dir, servers_text(config, usual)), usual}};
-}
-
 }  // namespace
 
 HostMemory memory_of_servers(const StatePath& state_dir, const Config& config) {
@@ -55,7 +32,6 @@ HostMemory memory_of_servers(const StatePath& state_dir, const Config& config) {
     const std::string cluster = chosen_place(config).text;
     return {state_dir,
             cluster.empty() ? config.servers.front().shown : cluster,
-            {},
             {},
             shown_names(config),
             config.list};
@@ -69,11 +45,7 @@ HostMemory memory_of_servers(const StatePath& state_dir, const Config& config) {
     formerly.push_back(servers_text(config, path.literal));
   }
 
-  HostMemory memory{state_dir,
-                    servers_text(config, path.path),
-                    formerly,
-                    places_of(state_dir, config),
-                    shown_names(config),
+  HostMemory memory{state_dir, servers_text(config, path.path), formerly, shown_names(config),
                     config.embedded_default
                         ? (standard_config_places().user_dir / "lock_servers").native()
                         : config.list};

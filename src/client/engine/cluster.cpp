@@ -25,9 +25,12 @@ Cluster::Cluster(Runtime& runtime, const ClusterOptions& options, Handlers handl
                 .link_state = options.link_state,
                 .pool = options.pool,
                 .creates_stores = options.forms_group,
-                .must_exist = options.config.names_group(options.remembered_group)},
+                .must_exist = options.config.names_group(options.remembered_group) ||
+                              !options.forming_refusal.empty()},
                options.remembered_group),
-      discovery_(servers_, requests_, options, std::move(handlers)) {}
+      discovery_(servers_, requests_, options, std::move(handlers)) {
+  servers_.forbid_forming(options.forming_refusal);
+}
 
 void Cluster::hand_back_connections() {
   for (const GroupServer& server : servers_) {

@@ -28,6 +28,8 @@ struct ClusterOptions {
   // epoch of the later one. The configured addresses are tried for missing members.
   std::vector<ServerEntry> listed = {};
   std::optional<Epoch> known_epoch = {};
+  // If this is set, no store is created, and it is the error for servers without a group.
+  std::string forming_refusal = {};
 };
 
 // Returns the options that lead to the group which this host remembers for its configured list.

@@ -19,6 +19,7 @@
 #include "client/engine/cluster.hpp"
 #include "client/engine/local_queues.hpp"
 #include "client/engine/pending_releases.hpp"
+#include "client/engine/record_reader.hpp"
 #include "client/engine/renewal_schedule.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/subscribers.hpp"
@@ -37,7 +38,7 @@ struct EngineOptions {
   ChangeCompleter complete_change = {};
   // Receives warnings about the group. It is called on the thread that accesses files.
   std::function<void(const std::string&)> on_warning = {};
-  // The warnings also say, once, that the configured list is outdated or leads to other locks.
+  // The warnings also say, once, that the configured list is outdated.
   bool reports_changes = false;
   std::function<void(PendingReleases::State)> on_pending_releases = {};
   // A command shows why it is waiting, and has exit statuses to keep. An application receives
@@ -85,6 +86,8 @@ class Engine final : private GroupFollower {
 
  private:
   void on_group_known();
+  void on_notice_of_move(const std::optional<Record>& record);
+  void on_group_accepted();
   void on_group_saved(const Result<void>& saved);
   void on_fatal(const Error& error);
   void on_new_members() override { on_new_address(); }
@@ -93,6 +96,7 @@ class Engine final : private GroupFollower {
   Runtime& runtime_;
   const ClientContext context_;
   const EngineOptions options_;
+  const std::optional<FormerGroup> former_ = context_.former_group();
   std::optional<std::string> saved_group_;  // This group does not need to be saved again.
   Subscribers<User> users_;
   SeenLocks seen_;
@@ -102,6 +106,8 @@ class Engine final : private GroupFollower {
   LocalQueues local_queues_;
   PendingReleases pending_releases_{cluster_, options_.on_pending_releases, options_.on_warning};
   WaitWarnings wait_warnings_{options_.on_wait_warning};
+  std::optional<RecordReader> notice_reader_;
+  bool is_accepted_ = false;
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

@@ -4,6 +4,7 @@
 
 #include "base/digest.hpp"
 #include "client/config/data_loss_advice.hpp"
+#include "client/config/personal_address.hpp"
 
 namespace dexlock {
 
@@ -12,6 +13,8 @@ std::string group_digest(std::string_view text) { return sha256_hex(text).substr
 Assembly new_assembly(const Config& config, const std::optional<std::string>& remembered_group) {
   Assembly assembly(shown_names(config), remembered_group, group_digest);
   assembly.set_loss_advice(data_loss_advice(config), new_group_command(config));
+  assembly.forbid_forming(
+      personal_address_refusal("cannot form a new group", config, config.servers));
   if (config.names_group(remembered_group)) {
     assembly.set_origin(config.group->origin);
   }

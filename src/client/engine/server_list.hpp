@@ -103,6 +103,8 @@ class ServerList {
       settings_.purpose = purpose.group == remembered_ ? purpose : ConnectionPurpose();
     }
   }
+  // See Assembly::forbid_forming(). Call this before the connections are opened.
+  void forbid_forming(const std::string& why) { assembly_.forbid_forming(why); }
 
  private:
   friend class GroupDiscovery;

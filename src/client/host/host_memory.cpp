@@ -47,8 +47,6 @@ std::optional<SeenLock::Sight> parse_sight(const Fields& p) {
                          {static_cast<std::uint32_t>(*beat), BootId{p[4]}, Instant{*boot, *raw}}};
 }
 
-constexpr std::size_t kPlaceBytesMax = 16 * 1024;
-
 std::string digest(const std::string& text) { return sha256_hex(text).substr(0, 32); }
 
 }  // namespace
@@ -128,12 +126,11 @@ std::optional<std::string> HostMemory::group_in(const StatePath& file) {
 }
 
 HostMemory::HostMemory(StatePath state_dir, const std::string& servers,
-                       const std::vector<std::string>& formerly, KnownPlaces places,
+                       const std::vector<std::string>& formerly,
                        const std::vector<std::string>& listed, const std::string& source)
     : state_dir_(std::move(state_dir)),
       group_file_(group_file(state_dir_, servers)),
       tokens_(group_file_.with_suffix(".tokens")),
-      places_(std::move(places)),
       members_(group_file_, listed, source) {
   std::ranges::transform(formerly, std::back_inserter(former_files_),
                          [this](const std::string& text) { return group_file(state_dir_, text); });
@@ -141,23 +138,10 @@ HostMemory::HostMemory(StatePath state_dir, const std::string& servers,
 
 void HostMemory::use_for_client() { of_client_ = true; }
 
-StatePath HostMemory::client_marker(const StatePath& group_file) {
-  return group_file.with_suffix(".client");
-}
-
-bool HostMemory::has_stale_marker() const {
-  return !of_client_ && client_marker(group_file_).exists();
-}
-
 // In a common file, two groups would erase each other's sightings of one lock name. Single tries
 // would then never take over from a dead holder.
-std::string HostMemory::client_seen_name(const std::string& list, const std::string& lock_file) {
-  return digest(list + lock_file);
-}
-
 std::string HostMemory::seen_name(const std::string& lock_file) const {
-  return of_client_ ? client_seen_name(group_file_.path().filename().native(), lock_file)
-                    : lock_file;
+  return of_client_ ? digest(group_file_.path().filename().native() + lock_file) : lock_file;
 }
 
 std::optional<std::string> HostMemory::group() const {
@@ -168,18 +152,7 @@ std::optional<std::string> HostMemory::group() const {
   return group;
 }
 
-std::optional<std::string> HostMemory::news() const {
-  auto news = places_.news();
-  return news && !group() ? news : members_.news();
-}
-
 Result<void> HostMemory::remember_group(const Group& group, bool moved) const {
-  static_cast<void>(places_.note());  // for a warning only: no reason to go without the lock
-  if (has_stale_marker()) {
-    client_marker(group_file_).remove();
-  } else if (of_client_ && !group_file_.exists()) {
-    static_cast<void>(client_marker(group_file_).replace("\n"));
-  }
   members_.note(group, moved);
   return group_in(group_file_) == group.id ? Result<void>() : group_file_.replace(group.id + '\n');
 }
@@ -233,48 +206,6 @@ void HostMemory::remember_seen(const std::string& lock_file, const SeenLock& see
     static_cast<void>(write_state_file(state_dir_ / "earliest" / name, text));
   }
   tokens_.note(lock_file, seen.token);
-}
-
-KnownPlaces::KnownPlaces(StatePath dir, const std::string& hosts, std::string place, Older older)
-    : dir_(std::move(dir)),
-      prefix_(digest(hosts) + ".place."),
-      place_(std::move(place)),
-      file_(dir_ / (prefix_ + digest(place_))),
-      older_(std::move(older)) {}
-
-bool KnownPlaces::has_used() const { return file_.empty() || file_.exists(); }
-
-Result<void> KnownPlaces::note() const {
-  return has_used() ? Result<void>() : file_.replace(place_ + '\n');
-}
-
-std::optional<std::string> KnownPlaces::news() const {
-  const auto before = has_used() ? std::nullopt : former();
-  // An SSH alias may log in as the same user. If it does not, second_group_warning() reports that.
-  const auto only_adds_user = [](const std::string& with, const std::string& without) {
-    return with.starts_with('~') && with.substr(with.find('/') + 1) == without;
-  };
-  if (!before || *before == place_ || only_adds_user(*before, place_) ||
-      only_adds_user(place_, *before)) {
-    return std::nullopt;
-  }
-  return "this host has switched to a different set of locks on the same lock servers | it now "
-         "uses " +
-         place_ + " instead of " + *before +
-         " | a host with the previous configuration can hold the same lock at the same time | "
-         "unless you want that, give every host the same configuration";
-}
-
-std::optional<std::string> KnownPlaces::former() const {
-  for (const auto& file : dir_.host().list(dir_.path())) {
-    const std::string name = file.filename();
-    if (name.size() == file_.path().filename().native().size() && name.starts_with(prefix_)) {
-      if (auto place = (dir_ / name).read_terminated(kPlaceBytesMax)) {
-        return place;
-      }
-    }
-  }
-  return older_.file.exists() ? std::optional(older_.place) : std::nullopt;
 }
 
 }  // namespace dexlock

@@ -47,57 +47,18 @@ struct SeenLock {
 [[nodiscard]] std::string earliest_text(const std::vector<SeenLock::Earliest>& earliest);
 [[nodiscard]] std::vector<SeenLock::Earliest> parse_earliest(std::string_view text);
 
-// Where on the same lock servers this host has used locks: in which directory of ssh servers, or
-// below which prefix of an etcd cluster. Another place there has other locks: while two hosts use
-// two of them, both can hold "the" lock.
-//
-// A small file for each place beside the groups, which outlives reboots.
-class KnownPlaces {
- public:
-  // Versions that noted no places left this file when they used that one.
-  struct Older {
-    StatePath file;
-    std::string place;
-  };
-  // `hosts`: the lock servers without the place; `place`: one line, for people.
-  KnownPlaces(StatePath dir, const std::string& hosts, std::string place, Older older);
-  // Servers that have no more than one place.
-  KnownPlaces() = default;
-
-  [[nodiscard]] bool has_used() const;
-  [[nodiscard]] Result<void> note() const;
-  // One line for people, if this host has used another place and never this one.
-  [[nodiscard]] std::optional<std::string> news() const;
-
- private:
-  [[nodiscard]] std::optional<std::string> former() const;
-
-  StatePath dir_;
-  std::string prefix_;
-  std::string place_;
-  StatePath file_;
-  Older older_;
-};
-
 class HostMemory {
  public:
   // `servers`: the configured list as text, whatever the order of its entries. `formerly`: as which
   // older versions may have remembered the same. `listed`, `source`: as GroupMembers.
   HostMemory(StatePath state_dir, const std::string& servers,
-             const std::vector<std::string>& formerly = {}, KnownPlaces places = {},
+             const std::vector<std::string>& formerly = {},
              const std::vector<std::string>& listed = {}, const std::string& source = {});
 
   // Adapts this memory to a Client that names its servers. Such programs use several groups on
-  // purpose, which says nothing about the locks that the user's commands are meant to use. The
-  // group, its members and its tokens stay shared with commands, which can therefore repair them.
+  // purpose, so each group gets its own sightings. The group, its members and its tokens stay
+  // shared with commands, which can therefore repair them.
   void use_for_client();
-  // This file exists while only such Clients have used the list that `group_file` belongs to.
-  [[nodiscard]] static StatePath client_marker(const StatePath& group_file);
-  // Returns true if that file exists, and this caller is not such a Client.
-  [[nodiscard]] bool has_stale_marker() const;
-  // Returns the name of such a Client's file in `seen`. `list` is the name of its group file.
-  [[nodiscard]] static std::string client_seen_name(const std::string& list,
-                                                    const std::string& lock_file);
 
   // Older versions saved the state of several stores under the list `servers`. The group that they
   // saved proves nothing, but their tokens still count for the group that each token names.
@@ -108,17 +69,15 @@ class HostMemory {
   // Returns the group ID that such a file contains.
   [[nodiscard]] static std::optional<std::string> group_in(const StatePath& file);
 
+  [[nodiscard]] const StatePath& file() const { return group_file_; }
   [[nodiscard]] std::optional<std::string> group() const;
   // `moved`: it has other members than the list that led to it.
   [[nodiscard]] Result<void> remember_group(const Group& group, bool moved = false) const;
   [[nodiscard]] const GroupMembers& members() const { return members_; }
   // All but the present group, when that is a new one.
   void forget_former() const;
-  // One line for people, if the locks are new to this host while it has used others there, or the
-  // list of servers is outdated.
-  [[nodiscard]] std::optional<std::string> news() const;
-  // False until remember_group() has noted where on the servers the locks are, and who uses them.
-  [[nodiscard]] bool knows_place() const { return places_.has_used() && !has_stale_marker(); }
+  // Returns a line for people, once, if the list of servers is outdated.
+  [[nodiscard]] std::optional<std::string> news() const { return members_.news(); }
   // A link may save what it knows about an external store in this file.
   [[nodiscard]] StatePath link_state() const;
 
@@ -137,7 +96,6 @@ class HostMemory {
   std::vector<StatePath> former_files_;
   KnownTokens tokens_;
   std::optional<KnownTokens> inherited_tokens_;
-  KnownPlaces places_;
   GroupMembers members_;
   bool of_client_ = false;
 };

@@ -1,8 +1,5 @@
 #include "client/host/used_groups.hpp"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <functional>
 #include <system_error>
@@ -58,7 +55,6 @@ std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
                                                         : is_list_file_of_local_store(paths, file),
                                     .last_used = fs::file_time_type::min()});
     }
-    group->only_clients = group->only_clients && HostMemory::client_marker(file).exists();
     for (const StatePath& one : {file, file.with_suffix(".tokens"), file.with_suffix(".etcd")}) {
       const auto written = paths.host->written_at(one.path());
       group->last_used = std::max(group->last_used, written.value_or(group->last_used));
@@ -95,14 +91,6 @@ Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
                               const std::string& to) {
   moved_marker(paths, to).remove();
   return from == to ? Result<void>() : moved_marker(paths, from).replace(to + '\n');
-}
-
-std::string used_group_text(const UsedGroup& group) {
-  if (group.is_local) {
-    return "this user's local store";
-  }
-  return group.servers.empty() ? "group " + group.id
-                               : fmt::format("{}", fmt::join(group.servers, " "));
 }
 
 }  // namespace dexlock

@@ -1,5 +1,5 @@
 // The groups of lock servers that one user has used on this host, according to the saved state.
-// Commands consult them so that they never switch to a different set of locks silently.
+// `reconfigure` consults them to find the servers whose locks it should move.
 //
 // Threads: any. Never contacts a server.
 #pragma once
@@ -18,7 +18,6 @@ struct UsedGroup {
   std::vector<std::string> servers;  // Empty if only version 0.1.0 has used the group.
   bool is_local = false;             // The group is the user's private local store.
   std::filesystem::file_time_type last_used{};
-  bool only_clients = true;  // See HostMemory::use_for_client().
 };
 
 // Returns the groups other than `except`, most recently used first. Groups whose locks have moved
@@ -33,8 +32,5 @@ struct UsedGroup {
 // HostMemory::remember_group() saves its new list.
 [[nodiscard]] Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
                                             const std::string& to);
-
-// Returns the group's servers, or another description of it, for a message.
-[[nodiscard]] std::string used_group_text(const UsedGroup& group);
 
 }  // namespace dexlock

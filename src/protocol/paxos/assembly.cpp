@@ -523,6 +523,10 @@ std::vector<GroupStep> Assembly::form() {
                      loss_advice_);
     return {};
   }
+  if (!forming_refusal_.empty()) {
+    report(true, forming_refusal_);
+    return {};
+  }
   std::vector<GroupStep> creations;
   bool has_all_stores = true;
   for (std::size_t index = 0; index < servers_.size(); ++index) {

@@ -84,6 +84,10 @@ class Assembly {
   void set_loss_advice(std::string advice, std::string new_group);
   // Words the problems for a `remembered` group that the setting `origin` names.
   void set_origin(const std::string& origin) { origin_ = origin; }
+  // Makes servers without a group a fatal problem with this text. An empty text changes nothing.
+  void forbid_forming(const std::string& why) {
+    forming_refusal_ = why.empty() ? forming_refusal_ : why;
+  }
   // Words the problems for a single external store, which has no directory or membership changes.
   void hide_group() { hides_group_ = true; }
 
@@ -169,6 +173,7 @@ class Assembly {
   std::string loss_advice_ = start_over_advice();
   std::string new_group_command_ = "init-lock --new-group";
   std::string origin_;
+  std::string forming_refusal_;
   bool hides_group_ = false;
 };
 

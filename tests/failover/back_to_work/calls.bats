@@ -193,7 +193,8 @@ monitor_of() {
 }
 
 @test "a configuration as the original is shipped with is understood" {
-  echo "-F $HOSTS/alpha/ssh_config -o ControlPath=~/.ssh/lock-socket-%h -o ControlMaster=no \
+  # The original's path is absolute. These servers share one machine, so a user name stands in for that.
+  echo "-F $HOSTS/alpha/ssh_config -l $(id -un) -o ControlPath=~/.ssh/lock-socket-%h -o ControlMaster=no \
 -o ConnectTimeout=20 -o ServerAliveInterval=1 -o ServerAliveCountMax=9 -o PasswordAuthentication=no \
 -o StrictHostKeyChecking=no -T" >"$HOSTS/alpha/dex-lock/conf/sshopt"
   echo srv/cluster-suite/locks >"$HOSTS/alpha/dex-lock/conf/remote_path"

@@ -70,7 +70,7 @@ installed() {
 configure() {
   write_conf "$2" s1 s2 s3
   cp "$SSHD_DIR/ssh_config" "$HOSTS/$1/ssh_config"
-  echo "-F $HOSTS/$1/ssh_config" >"$2/sshopt"
+  echo "-F $HOSTS/$1/ssh_config -l $(id -un)" >"$2/sshopt"
 }
 
 names_hosts() {

@@ -278,30 +278,34 @@ END
   use-context a
   KUBECONFIG=config run -124 dex-lock run job -- sh -c 'use-context b; cd /; dex-lock run --try job -- true'
   use-context a
-  run -0 dex-lock run job -- env KUBECONFIG="$cluster/$namespace-b.kubeconfig" dex-lock run --try job -- true
-  [[ $output == *"now selects the namespace $namespace-b "* ]]
-  run -0 dex-lock run --before 'use-context b' job -- printenv DEXLOCK_TOKEN
-  [ "$output" = 2 ]
+  run -125 dex-lock run job -- env KUBECONFIG="$cluster/$namespace-b.kubeconfig" dex-lock run --try job -- true
+  [[ $output == *"now: the namespace $namespace-b "* ]]
+  run -0 on_new_host dex-lock run --before 'use-context b' job -- printenv DEXLOCK_TOKEN
+  [ "$output" = 1 ]
+  init-lock --new-group
   run -125 dex-lock run job -- sh -c 'sed -i "s/127.0.0.1:[0-9]*/&\/other/" config; dex-lock run --try job -- true'
   [[ $output == *'"b" now names another server'* ]]
 }
 
-@test "a context switch gets a warning, and so does every unreserve that may be in the wrong cluster" {
-  local warning="now selects the namespace $namespace-b at *last selected the namespace $namespace at "
+@test "a context switch is refused until the address names the context, and a holder stays in its cluster" {
+  local refusal="kubernetes:// now leads to other locks*before: the namespace $namespace at *now: the namespace $namespace-b at "
   two_contexts
+  export DEXLOCK_SERVERS=kubernetes://
   dex-lock reserve staging --as me --for 1h
+  get-lock --owner me held 600 0 20
   use-context b
-  run dex-lock list
-  [[ $output == *$warning* ]]
-  run -0 dex-lock run job -- true
-  [[ $output == *$warning* && $output != *"are separate"* ]]
-  run -0 dex-lock run job -- true
-  [ -z "$output" ]
-  run -0 dex-lock unreserve staging --as me
-  [[ $output == *"has also used kubernetes:// for the namespace $namespace at "* ]]
+  for _ in first second; do
+    run -125 dex-lock run job -- true
+    [[ $output == *$refusal*"kubernetes://NAMESPACE?context=NAME"* ]]
+  done
+  run -78 dex-lock list
+  run -78 dex-lock unreserve staging --as me
+  [ -z "$(namespace=$namespace-b kube get leases -o name)" ]
+  [ "$(get-lock --print-token --owner me held 600 0 20)" = 1 ]
+  release-lock --owner me held
+  DEXLOCK_SERVERS="kubernetes://$namespace-b?context=b" dex-lock run job -- true
   use-context a
-  run -0 dex-lock run job -- true
-  [[ $output == *"now selects the namespace $namespace at "* ]]
+  dex-lock run --try held -- true
   run -0 dex-lock unreserve staging --as me
   [ "$output" = "dex-lock: staging is no longer reserved as me" ]
 }

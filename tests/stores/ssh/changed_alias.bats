@@ -7,7 +7,7 @@ setup() {
   cd "$BATS_TEST_TMPDIR" || return
   export DEXLOCK_KEEPER_IDLE=60
   echo target >conf/lock_servers
-  echo "-F $PWD/config" >conf/sshopt
+  echo "-F $PWD/config -l $(id -un)" >conf/sshopt
   sed -i 's/^s[0-9]/*/' "$SSHD_DIR/known_hosts"
 }
 

@@ -161,7 +161,7 @@ mkdir -m 1777 /run/states
 install "$2/dex-lock" /usr/local/bin
 sed -i '/^www-data:/s|:[^:]*\(:[^:]*\)$|:/run/www\1|' /etc/passwd
 grep -E '^ *(Host|HostName|Port|HostKeyAlias|User) ' "$1/ssh_config" >/etc/ssh/ssh_config
-echo s1 >/etc/dex-lock/lock_servers
+echo root@s1 >/etc/dex-lock/lock_servers
 doctor unknown-host
 cp "$1/known_hosts" /etc/ssh/ssh_known_hosts
 install -m 600 "$1/client_key" /run/root-key
@@ -180,7 +180,7 @@ mount -t tmpfs tmpfs /tmp
 sudo -u www-data dex-lock run job -- true
 END
   host a bash -e steps "$SSHD_DIR" "$DEXLOCK_BIN"
-  grep 'run `ssh s1` once as the local user www-data' unknown-host
+  grep 'run `ssh root@s1` once as the local user www-data' unknown-host
   grep 'the local user www-data cannot read the SSH key.*/run/root-key' unreadable-key
   grep 'the local user www-data cannot read the SSH key.*client_key' unreadable-directory
   grep 'add the public key of the local user www-data' unknown-key

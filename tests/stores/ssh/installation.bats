@@ -123,6 +123,7 @@ get_in() {
   local first path job=job
   mkdir -p s1 conf
   echo s1 >conf/lock_servers
+  echo -l locks >conf/sshopt
   for first in current v1; do
     rm -rf s1/* state-*
     mkdir -p s1/v{1,2}/bin && touch s1/v{1,2}/bin/get-lock
@@ -141,6 +142,7 @@ one_local_server() {
   job=job
   mkdir -p s1 conf
   echo s1 >conf/lock_servers
+  echo -l locks >conf/sshopt
 }
 
 install_in() {

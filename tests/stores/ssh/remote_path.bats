@@ -100,41 +100,27 @@ refused() {
   run -1 with_path 'locks # the place' new get-lock x 600 0 15
 }
 
-# told_once DIRECTORY CMD...: says that the locks in DIRECTORY are not those of before; then never again.
-told_once() {
-  local directory=$1
-  shift
-  run -0 --separate-stderr with_path "$directory" one "$@"
-  [ "$(grep -c 'a different set of locks' <<<"$stderr")" = 1 ]
-  [[ $stderr == *"now uses $directory instead of "* ]]
-  run -0 --separate-stderr with_path "$directory" one "$@"
-  [[ $stderr != *"a different set of locks"* ]]
-}
-
-@test "remote_path is changed on one host: it says that others can hold the same lock, once" {
+@test "remote_path is changed on one host: another directory is refused, and another spelling is not" {
   with_path locks one get-lock x 600 0 15
-  told_once changed dex-lock run x -- true
-  told_once again get-lock x 600 0 15
-  told_once third init-lock x
-  run -0 --separate-stderr with_path ./locks/ one get-lock another 600 0 15
-  [[ $stderr != *"a different set of locks"* ]]
+  run --separate-stderr with_path changed one get-lock another 600 0 15
+  refused 'now leads to other locks than before' 'with remote_path changed'
+  with_path ./locks/ one get-lock another 600 0 15
 }
 
-@test "dropping the user from the list warns only if that leads to other locks" {
+@test "dropping the user from the list is refused only if that leads to other locks" {
   local host server
   write_conf "$DEXLOCK_CONF" "$(id -un)"@s{1,2,3}
   for host in one two; do
     on_host "$host" dex-lock run x -- true
   done
   write_conf "$DEXLOCK_CONF" s1 s2 s3
-  run -0 on_host one dex-lock run x -- true
-  [[ $output != *'set of locks'* && $output != *'are separate from'* ]]
+  on_host one dex-lock run x -- true
   # Another account would have no store yet.
   for server in 1 2 3; do
     mv "$(server_home "$server")"/{locks,locks.old}
   done
-  run -0 on_host two dex-lock run x -- true
-  [[ $output == *'are separate from'* ]]
+  run -125 on_host two dex-lock run x -- true
+  [[ $output == *'now leads to other locks than before'* ]]
 }
 
 # all_log_in_to COMMAND: each server's login script runs this command.

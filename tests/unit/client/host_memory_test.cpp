@@ -92,58 +92,6 @@ TEST(MemoryOfServers, KnowsTheGroupThatTheSameFileLedToBefore) {
   EXPECT_EQ(memory.group(), "g2");
 }
 
-Config three_hosts(const std::string& remote_path) {
-  Config config;
-  for (const char* host : {"b", "a", "me@c"}) {
-    config.servers.push_back(
-        {.backend = find_backend("ssh"), .shown = host, .user_host = host, .port = {}, .path = {}});
-  }
-  config.remote_path.path = remote_path;
-  return config;
-}
-
-TEST(MemoryOfServers, TellsOnceThatThereAreOtherLocksOnTheSameServers) {
-  const ScratchDirectory state;
-  const HostMemory first = memory_of_servers(state.path(), three_hosts("/srv/locks"));
-  EXPECT_EQ(first.news(), std::nullopt);
-  ASSERT_TRUE(first.remember_group(Group{.id = "g1"}));
-  Config changed = three_hosts("locks");
-  std::ranges::reverse(changed.servers);
-  const HostMemory second = memory_of_servers(state.path(), changed);
-  EXPECT_THAT(second.news().value_or(""), HasSubstr("uses locks, ~me/locks instead of /srv"));
-  ASSERT_TRUE(second.remember_group(Group{.id = "g2"}));
-  EXPECT_EQ(second.news(), std::nullopt);
-  EXPECT_EQ(first.news(), std::nullopt);
-  EXPECT_EQ(memory_of_servers(state.path(), three_hosts("./locks/")).news(), std::nullopt);
-  changed.servers.pop_back();
-  EXPECT_EQ(memory_of_servers(state.path(), changed).news(), std::nullopt);
-}
-
-TEST(MemoryOfServers, DoesNotAssumeThatAnAliasLogsInAsAnotherUser) {
-  const ScratchDirectory state;
-  const auto memory = [&](std::string_view list) {
-    Config config;
-    config.servers = *parse_servers({}, list);
-    return memory_of_servers(state.path(), config);
-  };
-  ASSERT_TRUE(memory("locks@s1").remember_group(Group{.id = "g1"}));
-  EXPECT_EQ(memory("s1").news(), std::nullopt);
-  EXPECT_NE(memory("other@s1").news(), std::nullopt);
-}
-
-// They noted the group alone, under the servers and the path together.
-TEST(MemoryOfServers, KnowsOfOlderVersionsThatTheyUsedTheUsualDirectory) {
-  const ScratchDirectory state;
-  ASSERT_TRUE(
-      HostMemory(state.path(), ".dex-lock\na\nb\nme@c\n").remember_group(Group{.id = "g1"}));
-  EXPECT_EQ(memory_of_servers(state.path(), three_hosts(".dex-lock")).news(), std::nullopt);
-  const HostMemory other = memory_of_servers(state.path(), three_hosts("/srv/locks"));
-  EXPECT_THAT(other.news().value_or(""), HasSubstr("instead of .dex-lock"));
-  ASSERT_TRUE(
-      HostMemory(state.path(), "/srv/locks\na\nb\nme@c\n").remember_group(Group{.id = "g2"}));
-  EXPECT_EQ(other.news(), std::nullopt);
-}
-
 HostMemory memory_of_database(const ScratchDirectory& scratch, const std::string& parameters) {
   Config config;
   config.servers = {parse_server_entry("postgresql://app@db/" + parameters).value()};

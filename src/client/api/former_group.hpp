@@ -1,0 +1,23 @@
+// Serves the callers that do not simply fail when their configuration has left its group. See
+// config/group_binding.hpp. Both functions contact the servers only after such a change.
+//
+// Threads: any. Each call blocks, and has an event loop of its own.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "client/config/client_context.hpp"
+
+namespace dexlock {
+
+// Fails if the servers show within `limit` that requests for locks would be refused.
+[[nodiscard]] Result<void> check_group_unchanged(const ClientContext& context,
+                                                 std::chrono::milliseconds limit);
+
+// Returns the context in which a holder of a lock in `group` can renew and release it. That is the
+// former configuration, unless the current one leads to the same group within `limit`.
+[[nodiscard]] ClientContext context_of_held_group(ClientContext context, const std::string& group,
+                                                  std::chrono::milliseconds limit);
+
+}  // namespace dexlock
