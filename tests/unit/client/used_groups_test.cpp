@@ -60,7 +60,7 @@ TEST_F(UsedGroupsTest, RecognizesTheLocalStoreWithoutASavedList) {
 TEST_F(UsedGroupsTest, AMembershipChangeUpdatesTheList) {
   use_list("dir:" + paths_.store_dir.native(), {.id = "g1"});
   use_list("c b a", {.id = "g1", .epoch = Epoch{2}, .addresses = {"a", "b", "c"}});
-  EXPECT_EQ(used_group_text(other_groups(paths_).at(0)), "a b c");
+  EXPECT_THAT(other_groups(paths_).at(0).servers, ElementsAre("a", "b", "c"));
 }
 
 TEST_F(UsedGroupsTest, AGroupThatHasMovedIsLeftOutUntilItsLocksReturn) {
