@@ -31,11 +31,11 @@ share() {
   ln -s web1/data link
   for resource in web1/data web1/data/ web1/data/. link; do
     run -64 --separate-stderr guard --token 1 "$resource" -- touch ran
-    [[ $stderr == *"mount point"*"such as $PLACE/web1/data/files" ]]
+    [[ $stderr == *"mount point"*"such as $PLACE/web1/data/content" ]]
   done
   [ "$(ls -A web1)" = data ]
-  guard --token 2 web2/data/files -- true
-  run -121 guard --token 1 web1/data/files -- touch ran
+  guard --token 2 web2/data/content -- true
+  run -121 guard --token 1 web1/data/content -- touch ran
   [ ! -e ran ]
 }
 
@@ -47,9 +47,9 @@ share() {
   run -0 sh -c "${stderr_lines[-1]}"
   run -64 --separate-stderr guard --token 10 web2/data -- true
   run -121 sh -c "${stderr_lines[-1]}"
-  mkdir shared/files
-  guard --token 9 web1/data/files -- find shared/files -mindepth 1 -delete
-  run -121 guard --token 8 web2/data/files -- true
+  mkdir shared/content
+  guard --token 9 web1/data/content -- find shared/content -mindepth 1 -delete
+  run -121 guard --token 8 web2/data/content -- true
 }
 
 @test "a mounted file is refused, also over ssh" {

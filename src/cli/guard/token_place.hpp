@@ -10,7 +10,7 @@
 
 namespace dexlock {
 
-// Returns the absolute path that `path` leads to, even through a link to a file that does not exist.
+// Returns the absolute path that `path` leads to, even if a link's target does not exist.
 [[nodiscard]] Result<std::filesystem::path> resolve_resource(const std::string& path);
 
 enum class TokenPlace {

@@ -78,7 +78,8 @@ Result<void> check_token_place(const std::filesystem::path& resource) {
     return {};
   }
   const bool is_directory = place == TokenPlace::outside_mounted_directory;
-  const std::string instead = is_directory ? resource / "files" : "/var/lib" / resource.filename();
+  const std::string instead =
+      is_directory ? resource / "content" : "/var/lib" / resource.filename();
   const std::string text =
       place == TokenPlace::lost_at_reboot
           ? "a reboot would lose the token of this device, which is saved in "

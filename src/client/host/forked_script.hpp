@@ -10,8 +10,8 @@
 namespace dexlock {
 
 // `fork` is a process that has not called exec. Two scripts cannot be recognized, and count as
-// subshells: a fork of bash whose open files this user cannot see, and a fork of ksh93 that runs the
-// same script as its parent.
+// subshells: a fork of bash whose open files this user cannot see, and a fork of ksh93 that runs
+// the same script as its parent.
 [[nodiscard]] bool is_forked_script(const ProcessStat& fork, const Program& program);
 
 }  // namespace dexlock

@@ -1,4 +1,4 @@
-// Decides which of a script's parallel jobs has the script's hold. A job is the script itself or one
+// Decides which of a script's parallel jobs has its hold. A job is the script itself or one
 // of its subshells. As with flock, the job that acquires a lock shares it only with the processes
 // that it starts afterward.
 //

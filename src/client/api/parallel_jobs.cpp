@@ -1,4 +1,4 @@
-#include "client/ops/parallel_jobs.hpp"
+#include "client/api/parallel_jobs.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,7 +1,7 @@
 // Keeps the parallel jobs of one script apart. They have one owner, and so one state and one ID on
 // the servers. A second file says which of them has the hold, by the rules in job_claim.hpp.
 //
-// Invariants:  a job's claim is saved before it requests the lock, and only during the owner's turn.
+// Invariants:  a job's claim is saved before it requests the lock, during the owner's turn.
 // Threads:     one at a time.
 #pragma once
 
@@ -21,7 +21,7 @@ namespace dexlock {
 // The work under a hold that was lost may still be stopping, unless the owner has queued since.
 [[nodiscard]] bool may_have_work(const Saved& saved);
 
-// This is what one call finds. An owner with a name has no jobs, so all of its calls share its hold.
+// This is what one call finds. An owner with a name has no jobs, so its calls share its hold.
 class ParallelJobs {
  public:
   ParallelJobs(const OwnerState& state, const OwnerIdentity& owner);
