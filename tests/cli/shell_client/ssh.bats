@@ -119,7 +119,7 @@ has_waiter() {
 use_one_server() {
   share_connections
   echo s1 >"$CLIENT/conf/gateways"
-  if [ "$1" = direct ]; then echo none >"$CLIENT/conf/gateways" && echo s1 >"$CLIENT/conf/lock_servers"; fi
+  if [ "$1" = direct ]; then echo none >"$CLIENT/conf/gateways" && echo "$(id -un)@s1" >"$CLIENT/conf/lock_servers"; fi
   echo "echo; [ \"\$SSH_ORIGINAL_COMMAND\" = true ] || echo \"\$SSH_CONNECTION\" >$PLACE/used" >>"$SSHD_DIR/1/profile"
 }
 

@@ -122,6 +122,7 @@ TEST_P(ShellStoreStops, AQueryInventsNoHeartbeatAge) {
 
 TEST_P(ShellStoreStops, AStoppedBeginnerFindsTheStoreThatOthersBegan) {
   const StoppedTool stopped(scratch_.path());
+  fs::create_directory(root_);  // Without it, the program would first wait for locate.sh.
   ShellSession slow(shell_, with_tool("ln", StoppedTool::script("/incarnation")));
   stopped.wait_until_there();
   open();
