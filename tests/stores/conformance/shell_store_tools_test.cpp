@@ -213,6 +213,7 @@ TEST_P(ShellStoreToolCases, PlainSyncOutsideLinuxNeedsEachClientsConsent) {
 }
 
 TEST_P(ShellStoreTools, TestsToolsAgainOnlyIfTheyChange) {
+  fs::create_directory(root_);  // Without it, systems.sh would run uname too.
   replace("uname", R"(echo >> "$DIR/tests"; echo Linux)");
   open();
   EXPECT_EQ(open()->ask("W"), "ok");
