@@ -32,7 +32,8 @@ class ParallelJobs {
 
   // Returns true if another job has the hold. The call must then leave the owner's state alone.
   [[nodiscard]] bool is_rival() const;
-  // Returns true if the caller may end or use the hold, if there is any. Another job's hold stays even after it has expired, so that this job is notified of the loss.
+  // Returns true if the caller may end or use the hold, if there is any. Another job's hold stays
+  // even after it has expired, so that the loss is reported to that job.
   [[nodiscard]] bool may_release() const { return shares_hold_ || !(is_in_force_ || has_token()); }
   // Returns "held by ...", for a rival.
   [[nodiscard]] std::string holder_text() const;
