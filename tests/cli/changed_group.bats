@@ -116,6 +116,17 @@ edit_list() {
   is_refused 78 get-lock --owner me job 600
 }
 
+@test "a reservation ends in its group after the edit" {
+  configured "$OLD"
+  dex-lock reserve job --as me
+  dex-lock reserve another --as me
+  configured "$NEW"
+  dex-lock unreserve job --as me
+  dex-lock unreserve --all --as me
+  configured "$OLD"
+  dex-lock run --try --also another job -- true
+}
+
 @test "a gateway whose list was edited serves only its holders" {
   export GATEWAYS=$PLACE/gateways DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/direct-gateway
   local bin=$BATS_TEST_DIRNAME/../../bindings/sh/bin

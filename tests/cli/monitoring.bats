@@ -206,7 +206,7 @@ fill() {
   healthy a
   dex-lock status
   configured "dir:$PLACE/small/local"
-  init-lock
+  init-lock --new-group
   fill
   run -1 dex-lock status
 }

@@ -209,10 +209,12 @@ granted lock=job token=4
 END
   serve b --listen "unix:$PLACE/b.sock" --log requests
   configured "unix:$PLACE/b.sock"
+  init-lock --new-group
   eventually get-lock --owner me job 60 # the first one is told of the loss
   eventually grep -q '^dex-lock: request verb=fast lock=job outcome=accepted connection=' b.err
   beside c dex-lock serve --store "$PLACE/store-c" --listen "unix:$PLACE/c.sock" --log quiet
   configured "unix:$PLACE/c.sock"
+  eventually init-lock --new-group
   eventually get-lock --owner me job 60
   [ ! -s c.err ]
   run -64 --separate-stderr within 60 dex-lock serve --store "$PLACE/s" --listen "unix:$PLACE/s" --log loud

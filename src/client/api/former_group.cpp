@@ -12,6 +12,8 @@
 namespace dexlock {
 namespace {
 
+constexpr std::chrono::milliseconds kGroupSearchMax{3'000};
+
 // Returns the ID of the group that the current list leads to, or an empty text. It forms no group.
 Result<std::string> find_current_group(const ClientContext& context, const FormerGroup& former,
                                        std::chrono::milliseconds limit) {
@@ -26,6 +28,14 @@ Result<std::string> find_current_group(const ClientContext& context, const Forme
   return group ? group->id : "";
 }
 
+ClientContext former_context(ClientContext context, FormerGroup former) {
+  HostMemory memory = memory_of_servers(context.paths.state(), former.config);
+  if (memory.group() != former.id) {  // The address depends on variables that have changed too.
+    return context;
+  }
+  return {std::move(former.config), std::move(context.paths), std::move(memory)};
+}
+
 }  // namespace
 
 Result<void> check_group_unchanged(const ClientContext& context, std::chrono::milliseconds limit) {
@@ -37,17 +47,20 @@ Result<void> check_group_unchanged(const ClientContext& context, std::chrono::mi
 
 ClientContext context_of_held_group(ClientContext context, const std::string& group,
                                     std::chrono::milliseconds limit) {
-  constexpr std::chrono::milliseconds kSearchMax{3'000};
   auto former = context.former_group();
   if (!former || former->id != group ||
-      find_current_group(context, *former, std::min(limit, kSearchMax)).value_or("") == group) {
+      find_current_group(context, *former, std::min(limit, kGroupSearchMax)).value_or("") ==
+          group) {
     return context;
   }
-  HostMemory memory = memory_of_servers(context.paths.state(), former->config);
-  if (memory.group() != group) {  // The address depends on variables that have changed too.
-    return context;
-  }
-  return {std::move(former->config), std::move(context.paths), std::move(memory)};
+  return former_context(std::move(context), std::move(*former));
+}
+
+ClientContext context_of_reservations(ClientContext context) {
+  auto former = context.former_group();
+  return former && !find_current_group(context, *former, kGroupSearchMax)
+             ? former_context(std::move(context), std::move(*former))
+             : std::move(context);
 }
 
 }  // namespace dexlock

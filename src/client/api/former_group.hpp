@@ -1,5 +1,5 @@
 // Serves the callers that do not simply fail when their configuration has left its group. See
-// config/group_binding.hpp. Both functions contact the servers only after such a change.
+// config/group_binding.hpp. The functions contact the servers only after such a change.
 //
 // Threads: any. Each call blocks, and has an event loop of its own.
 #pragma once
@@ -19,5 +19,9 @@ namespace dexlock {
 // former configuration, unless the current one leads to the same group within `limit`.
 [[nodiscard]] ClientContext context_of_held_group(ClientContext context, const std::string& group,
                                                   std::chrono::milliseconds limit);
+
+// Returns the context in which this host's reservations can be ended. That is the former
+// configuration if the current one is refused.
+[[nodiscard]] ClientContext context_of_reservations(ClientContext context);
 
 }  // namespace dexlock

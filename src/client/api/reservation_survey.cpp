@@ -78,8 +78,8 @@ std::optional<Error> key_survey_gap(const std::vector<ServerScan>& scans, std::s
 
 Result<KeySurvey> survey_key(const std::string& key) {
   TRY(check_reservation_key(key));
-  TRY_ASSIGN(const auto context, ClientContext::load());
-  TRY(check_group_unchanged(context, kKeySurveyConnectLimit));
+  TRY_ASSIGN(auto loaded, ClientContext::load());
+  const ClientContext context = context_of_reservations(std::move(loaded));
   SystemRuntime runtime;
   QueryLimits limits{.answer = kKeySurveyConnectLimit,
                      .connect = kKeySurveyConnectLimit,
@@ -106,13 +106,14 @@ Result<KeySurvey> survey_key(const std::string& key) {
 }
 
 KeyOnLock survey_key_on(const std::string& name, const std::string& key) {
-  const auto context = ClientContext::load();
-  if (!context) {
+  auto loaded = ClientContext::load();
+  if (!loaded) {
     return {.name = name};
   }
+  const ClientContext context = context_of_reservations(std::move(*loaded));
   std::vector<State> states;
   SystemRuntime runtime;
-  BlockingQueries queries(runtime, context->present_config(), context->memory,
+  BlockingQueries queries(runtime, context.present_config(), context.memory,
                           {.answer = kKeySurveyBriefLimit,
                            .connect = kKeySurveyBriefLimit,
                            .grace = kKeySurveyGrace,

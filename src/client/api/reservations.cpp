@@ -4,6 +4,7 @@
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/former_group.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/reservation_ops.hpp"
@@ -36,7 +37,8 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options, const Clien
 
 Result<Reservations> end_reservations(const std::string& name,
                                       const std::optional<std::string>& key, const Client& client) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
+  TRY_ASSIGN(auto context, context_for_lock(name, client));
+  CallEngine call(context_of_reservations(std::move(context)), name, {});
   return call.run<Reservations>([&](Engine& engine, auto done) {
     return start_unreserve(engine, name, key, std::move(done));
   });

@@ -5,18 +5,45 @@
 
 #include <algorithm>
 
-#include "client/backends/ssh/ssh_command.hpp"
+#include "base/text.hpp"
 
 namespace dexlock {
+namespace {
+
+// Returns true if `sshopt` names the account, with -l or the option User.
+bool names_account(const std::vector<std::string>& sshopt) {
+  constexpr std::string_view kLettersWithValue = "bceilmopBDEFIJLPQORSwW";
+  for (std::size_t i = 0; i < sshopt.size(); ++i) {
+    const std::string& word = sshopt[i];
+    const std::size_t letter = word.find_first_of(kLettersWithValue);
+    if (letter == std::string::npos) {
+      continue;
+    }
+    const bool is_separate = letter + 1 == word.size() && i + 1 < sshopt.size();
+    i += is_separate ? 1U : 0U;
+    const std::string value = ascii_lowercase(is_separate ? sshopt[i] : word.substr(letter + 1));
+    const bool is_user =
+        word[letter] == 'o' && value.substr(0, value.find_first_of("= ")) == "user";
+    // Newer versions of ssh expand tokens and variables there, which differ between users.
+    if ((word[letter] == 'l' || is_user) && value.find_first_of("%$") == std::string::npos) {
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 std::string personal_address_refusal(std::string_view failure, const Config& config,
                                      const std::vector<ServerEntry>& entries) {
   const auto is_personal = [&config](const ServerEntry& entry) {
-    return !entry.user_host.empty() && !entry.user_host.contains('@') &&
-           !(entry.path.empty() ? config.remote_path.path : entry.path).starts_with('/');
+    // A backend writes a directory as /PATH or ~USER/PATH, unless it depends on the local user.
+    const std::string directory = entry.backend->place(entry, config).directory.value_or("/");
+    return !directory.starts_with('/') &&
+           !(directory.starts_with('~') && entry.shown.contains('@'));
   };
   const auto first = std::ranges::find_if(entries, is_personal);
-  if (first == entries.end() || names_ssh_user(config.ssh_options)) {
+  if (first == entries.end() || names_account(config.ssh_options)) {
     return {};
   }
   std::vector<std::string> example;

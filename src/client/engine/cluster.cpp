@@ -2,7 +2,20 @@
 
 #include <algorithm>
 
+#include "client/config/personal_address.hpp"
+
 namespace dexlock {
+namespace {
+
+// A login would otherwise leave an empty store on servers that are then refused.
+bool needs_existing_stores(const ClusterOptions& options) {
+  const Config& config = options.config;
+  return config.names_group(options.remembered_group) || !options.forming_refusal.empty() ||
+         (!options.remembered_group &&
+          !personal_address_refusal({}, config, config.servers).empty());
+}
+
+}  // namespace
 
 ClusterOptions cluster_options(const ClientContext& context) {
   if (context.begins_anew) {
@@ -25,8 +38,7 @@ Cluster::Cluster(Runtime& runtime, const ClusterOptions& options, Handlers handl
                 .link_state = options.link_state,
                 .pool = options.pool,
                 .creates_stores = options.forms_group,
-                .must_exist = options.config.names_group(options.remembered_group) ||
-                              !options.forming_refusal.empty()},
+                .must_exist = needs_existing_stores(options)},
                options.remembered_group),
       discovery_(servers_, requests_, options, std::move(handlers)) {
   servers_.forbid_forming(options.forming_refusal);

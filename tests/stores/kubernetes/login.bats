@@ -299,15 +299,14 @@ END
     [[ $output == *$refusal*"kubernetes://NAMESPACE?context=NAME"* ]]
   done
   run -78 dex-lock list
-  run -78 dex-lock unreserve staging --as me
+  run -0 dex-lock unreserve staging --as me
+  [ "$output" = "dex-lock: staging is no longer reserved as me" ]
   [ -z "$(namespace=$namespace-b kube get leases -o name)" ]
   [ "$(get-lock --print-token --owner me held 600 0 20)" = 1 ]
   release-lock --owner me held
   DEXLOCK_SERVERS="kubernetes://$namespace-b?context=b" dex-lock run job -- true
   use-context a
   dex-lock run --try held -- true
-  run -0 dex-lock unreserve staging --as me
-  [ "$output" = "dex-lock: staging is no longer reserved as me" ]
 }
 
 @test "a program stays in its cluster when a kubeconfig appears" {

@@ -349,25 +349,6 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
   return {};
 }
 
-bool names_ssh_user(const std::vector<std::string>& sshopt) {
-  for (std::size_t i = 0; i < sshopt.size(); ++i) {
-    const std::string& word = sshopt[i];
-    const std::size_t letter = word.find_first_of(kOptionsWithValue);
-    if (letter == std::string::npos) {
-      continue;
-    }
-    const bool is_separate = letter + 1 == word.size() && i + 1 < sshopt.size();
-    const std::string value = ascii_lowercase(is_separate ? sshopt[++i] : word.substr(letter + 1));
-    const bool is_user =
-        word[letter] == 'o' && value.substr(0, value.find_first_of("= ")) == "user";
-    // OpenSSH 10 expands tokens and variables there, which differ between users.
-    if ((word[letter] == 'l' || is_user) && value.find_first_of("%$") == std::string::npos) {
-      return true;
-    }
-  }
-  return false;
-}
-
 std::vector<std::filesystem::path> key_files(const std::vector<std::string>& sshopt) {
   std::vector<std::filesystem::path> files;
   const char* const home = std::getenv("HOME");

@@ -30,9 +30,6 @@ struct SshTarget {
 // connection before it begins, or leave stdin to nobody.
 Result<void> check_sshopt(const std::vector<std::string>& sshopt);
 
-// Returns true if `sshopt` names the account, with -l or the option User.
-[[nodiscard]] bool names_ssh_user(const std::vector<std::string>& sshopt);
-
 // Returns the key files that `sshopt` names with -i.
 [[nodiscard]] std::vector<std::filesystem::path> key_files(const std::vector<std::string>& sshopt);
 
