@@ -178,9 +178,11 @@ END
   on_host other get-lock x
   [ "$(ctl get --prefix --keys-only /other/lock/ | grep .)" = /other/lock/x ]
   rm "$DEXLOCK_CONF/options"
-  run -1 on_host other get-lock x
+  run -78 on_host other get-lock y
+  [[ $output == *"before: "*" with etcd_prefix /other/"* ]]
+  run -1 on_host third get-lock x
   release-lock x
-  [ "$(on_host other get-lock --print-token x)" = $((token + 1)) ]
+  [ "$(on_host third get-lock --print-token x)" = $((token + 1)) ]
 }
 
 @test "commands that only look write nothing below a prefix that is new" {
@@ -190,8 +192,7 @@ END
   run -0 dex-lock show x
   [[ $output == *": free"* ]]
   [ -z "$(ctl get --prefix --keys-only /new/)" ]
-  run -0 --separate-stderr get-lock x
-  [[ $stderr != *"a different set of locks"* ]] # this host has used none
+  get-lock x
 }
 
 @test "idle records are removed, and their tokens go on" {
