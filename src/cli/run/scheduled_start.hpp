@@ -1,5 +1,5 @@
-// The start of `run --schedule`. It compares the start with the lock's stored schedule, requests the
-// lock for the due time that follows from both, and explains a start that is skipped.
+// The start of `run --schedule`. It compares the start with the lock's stored schedule, requests
+// the lock for the due time that follows from both, and explains a start that is skipped.
 //
 // Threads: one.
 #pragma once
