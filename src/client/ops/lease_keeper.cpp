@@ -87,7 +87,7 @@ bool LeaseKeeper::refers_to_holder() const {
          request_.job.on_wanted;
 }
 
-// A request that may be refused, or may replace or pass others, has to reach the servers immediately.
+// A request that may be refused, or may replace or pass others, must reach the servers immediately.
 void LeaseKeeper::on_ready() {
   const bool only_waits = !request_.options.try_once && !request_.job.waiting_max &&
                           !replace_.is_due() && request_.options.reservation_key.empty() &&
