@@ -393,6 +393,7 @@ name_group() {
 @test "a configured group is required although neither the client nor the gateway has state" {
   echo s1 >"$CLIENT/conf/gateways"
   name_group
+  rm -r "$GATEWAYS/s1/state"
   tcp_server second
   tee "$GATEWAYS/s1/conf/lock_servers" "$CLIENT/conf/lock_servers" <conf/lock_servers
   run -78 get

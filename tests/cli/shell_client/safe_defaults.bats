@@ -183,7 +183,7 @@ switch_to_second_gateway() {
   client release-lock x
   old=$(<conf/lock_servers)
   tcp_server second
-  DEXLOCK_CONF=$GATEWAYS/s1/conf dex-lock migrate --all --yes --to "$(<conf/lock_servers)"
+  DEXLOCK_CONF=$GATEWAYS/s1/conf dex-lock migrate --all --to "$PLACE/conf"
   switch_to_second_gateway
   [ "$(get)" -gt 1 ]
   list "$old"
