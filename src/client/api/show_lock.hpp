@@ -1,4 +1,4 @@
-// The text of show_lock(), for a caller that also needs to know whether a majority has confirmed it.
+// The text of show_lock(), for a caller that also needs to know whether a majority confirms it.
 //
 // Threads: any.
 #pragma once
