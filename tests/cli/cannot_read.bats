@@ -118,9 +118,13 @@ all_fail_on_any_host() { # ROW...
   DEXLOCK_GROUP=0123456789abcdef01234567 all_fail_on_any_host "${ROWS[@]}" 'reconfigure --yes'
 }
 
-@test "with an incomplete list, nothing reports success" {
+@test "with an incomplete list, only a holder's release succeeds, and it does release" {
+  cp -R conf complete
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock"
+  HOLDERS_ROWS=('value --owner me job --set text')
   all_fail_on_any_host "${ROWS[@]}"
+  release-lock --owner me job
+  DEXLOCK_CONF=$PLACE/complete on_new_host dex-lock run --try job -- true
 }
 
 @test "without a majority, nothing reports success" {
