@@ -215,7 +215,7 @@ hide_configuration() {
   [[ $output == *"$HIDDEN is ignored because "*'cannot confirm'* ]]
   init-lock
   run -78 get y
-  [[ $output == *'select different locks'*"export DEXLOCK_CONF='$PLACE/copy/bindings/sh/conf'" ]]
+  [[ $output == *'select different locks'*"export DEXLOCK_CONF='$HIDDEN'" ]]
   [ "$(get 2>&1)" = 1 ]
   client release-lock x
   run -78 get
