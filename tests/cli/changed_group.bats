@@ -120,11 +120,13 @@ edit_list() {
   configured "$OLD"
   dex-lock reserve job --as me
   dex-lock reserve another --as me
+  dex-lock reserve third --as library
   configured "$NEW"
   dex-lock unreserve job --as me
+  PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python python3 -Bc 'import dexlock; assert dexlock.unreserve("third", key="library")'
   dex-lock unreserve --all --as me
   configured "$OLD"
-  dex-lock run --try --also another job -- true
+  dex-lock run --try --also another --also third job -- true
 }
 
 @test "a gateway whose list was edited serves only its holders" {
@@ -166,6 +168,33 @@ edit_list() {
   [ "$output" = 2 ]
   configured "dir:$PLACE/elsewhere"
   is_refused 125 token
+}
+
+@test "after migrate --give-up, clients refuse the new list again" {
+  edit_list
+  cp -R conf target
+  configured "$OLD"
+  on_host operator dex-lock migrate --all --to target
+  run -0 on_host operator dex-lock migrate --give-up
+  [[ $output != *warning* ]]
+  configured "$NEW"
+  is_refused 125 dex-lock run fresh -- true
+  DEXLOCK_SERVERS=$OLD on_host operator dex-lock migrate --all --to target
+  dex-lock run fresh -- true
+}
+
+@test "migrate --give-up works without the new configuration, and prints the command that is left" {
+  edit_list
+  cp -R conf target
+  configured "$OLD"
+  dex-lock migrate --all --to target
+  mv target away
+  run -0 dex-lock migrate --give-up
+  [[ $output == *"clients still accept the new lock servers"* ]]
+  mv away target
+  sh -c "$(sed -n 's/.*lost, run: //p' <<<"$output")"
+  configured "$NEW"
+  is_refused 125 dex-lock run fresh -- true
 }
 
 @test "migrate works with a directory that is refused, and repairs it" {

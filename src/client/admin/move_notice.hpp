@@ -4,6 +4,9 @@
 // Threads: the call blocks in Runtime::run_until(), so the event loop must not make it.
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "client/config/client_context.hpp"
 #include "client/engine/runtime.hpp"
 
@@ -12,5 +15,13 @@ namespace dexlock {
 // This host must have saved the group of `source`.
 [[nodiscard]] Result<void> publish_move(Runtime& runtime, const ClientContext& source,
                                         const ClientContext& target);
+
+// Returns the destination's directory, if this host has begun a move from the group of `source`.
+[[nodiscard]] std::optional<std::string> directory_of_move(const ClientContext& source);
+
+// Undoes publish_move(), so that clients refuse the destination again. `target` is the result of
+// loading directory_of_move(). It forms no group.
+[[nodiscard]] Result<void> withdraw_move(Runtime& runtime, const ClientContext& source,
+                                         const Result<ClientContext>& target);
 
 }  // namespace dexlock

@@ -21,6 +21,7 @@
 #include "client/api/former_group.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
+#include "client/host/warn.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/database.hpp"
 #include "os/duration_text.hpp"
@@ -185,6 +186,13 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
 Result<void> give_up_migration(const std::optional<std::string>& from) {
   TRY_ASSIGN(const auto context, context_of(from, "--from"));
   SystemRuntime runtime;
+  // This comes first, so that no client switches once the old servers accept new names.
+  if (const auto directory = directory_of_move(context)) {
+    if (const auto withdrawn = withdraw_move(runtime, context, context_of(directory, "--to"));
+        !withdrawn) {
+      warn_once("warning: " + withdrawn.error().text);
+    }
+  }
   return give_up_migration(runtime, context);
 }
 

@@ -28,6 +28,8 @@ Result<std::string> find_current_group(const ClientContext& context, const Forme
   return group ? group->id : "";
 }
 
+}  // namespace
+
 ClientContext former_context(ClientContext context, FormerGroup former) {
   HostMemory memory = memory_of_servers(context.paths.state(), former.config);
   if (memory.group() != former.id) {  // The address depends on variables that have changed too.
@@ -35,8 +37,6 @@ ClientContext former_context(ClientContext context, FormerGroup former) {
   }
   return {std::move(former.config), std::move(context.paths), std::move(memory)};
 }
-
-}  // namespace
 
 Result<void> check_group_unchanged(const ClientContext& context, std::chrono::milliseconds limit) {
   if (const auto former = context.former_group()) {

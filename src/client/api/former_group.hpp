@@ -11,6 +11,10 @@
 
 namespace dexlock {
 
+// Returns the context that leads to `former`, or `context` itself if this host cannot get there. It
+// contacts no server.
+[[nodiscard]] ClientContext former_context(ClientContext context, FormerGroup former);
+
 // Fails if the servers show within `limit` that requests for locks would be refused.
 [[nodiscard]] Result<void> check_group_unchanged(const ClientContext& context,
                                                  std::chrono::milliseconds limit);

@@ -1,10 +1,13 @@
 // The public functions for reservations. They validate their arguments and start an operation.
+#include <memory>
+#include <stdexcept>
 #include <utility>
 
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/former_group.hpp"
+#include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/reservation_ops.hpp"
@@ -42,6 +45,16 @@ Result<Reservations> end_reservations(const std::string& name,
   return call.run<Reservations>([&](Engine& engine, auto done) {
     return start_unreserve(engine, name, key, std::move(done));
   });
+}
+
+// Returns the engine of the former group. It connects only if it is used.
+Result<std::shared_ptr<EngineHandle>> engine_of_former(const ClientContext& context,
+                                                       const FormerGroup& former) {
+  try {
+    return SharedEngine::for_use(EngineUse::any, former_context(context, former), true, nullptr);
+  } catch (const std::runtime_error& error) {  // The process is out of threads or descriptors.
+    return fail(Errc::io, std::string("cannot end the reservation: ") + error.what());
+  }
 }
 
 }  // namespace
@@ -106,6 +119,17 @@ void async_unreserve(const std::string& name, const std::optional<std::string>& 
   const auto start = [name, key](Engine& engine, Completion<Reservations> finished) {
     return start_unreserve(engine, name, key, std::move(finished));
   };
+  // This call must not block, so it turns to the former group after it has been refused.
+  if (const auto former = source->context->client.former_group()) {
+    report = [engine = engine_of_former(source->context->client, *former),
+              refusal = former->refusal, start, report](Result<Reservations> ended) {
+      if (engine && !ended && ended.error().text == refusal) {
+        start_detached<Reservations>(*engine, start, report);
+      } else {
+        report(std::move(ended));
+      }
+    };
+  }
   start_detached<Reservations>(source->engine, start, std::move(report));
 }
 

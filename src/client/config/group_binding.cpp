@@ -165,7 +165,9 @@ std::optional<FormerGroup> GroupBinding::former(const Config& config) const {
 }
 
 bool is_notice_of_move(const Record& record) {
-  return !record.data.empty() || record.gate.state != GateState::open;
+  // A user cannot empty a value, so this word withdraws the notice by hand.
+  return (!record.data.empty() && record.data != "canceled") ||
+         record.gate.state != GateState::open;
 }
 
 void GroupBinding::save(bool on_purpose) const {
