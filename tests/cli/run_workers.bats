@@ -67,6 +67,12 @@ worker_is_gone() {
   worker_is_gone
 }
 
+@test "the worker of a script that runuser has started is stopped" {
+  [ "$EUID" -eq 0 ] && [ -x /usr/sbin/runuser ] || skip "it needs root and runuser"
+  run -3 --separate-stderr dex-lock run job -- /usr/sbin/runuser -u nobody -- /bin/sh -c '/bin/sleep 1000 >&- 2>&- 3>&- & echo $!; exit 3'
+  [[ $(ps -o stat= -p "$output") != [!Z]* ]]
+}
+
 @test "after a success, a background process stays" {
   dex-lock run job -- sh -c 'worker & await_worker'
   run ! worker_is_gone

@@ -47,7 +47,9 @@ names_total() {
   names_total $((3 * most))
   run -64 --separate-stderr dex-lock reserve --as key --of 65 calls
   names_total 64
-  dex-lock run --permits 100 --of 1000 weighted -- true
+  run -64 --separate-stderr dex-lock run --timeout 300 --of 1000 weighted -- true
+  [[ $stderr =~ "keep the total and use --permits "([0-9]+) ]]
+  dex-lock run --permits "${BASH_REMATCH[1]}" --of 1000 weighted -- true
   # The name of the script makes each holder's description as long as it can be.
   cat >"$(printf 'x%.0s' {1..200})" <<'SCRIPT'
 import re, dexlock

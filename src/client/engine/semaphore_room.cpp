@@ -24,12 +24,16 @@ constexpr std::size_t kFixedHolderBytes = 19 + kIdBytesMax + 1 + 4 + 10 + 11;
 
 Error semaphore_too_large(const Claim& claim, std::size_t room, const std::string& why) {
   const std::string largest = std::to_string(room * claim.weight);
+  const std::string fewest = std::to_string((claim.capacity + room - 1) / room);
   return {Errc::bad_argument,
           "a semaphore of " + std::to_string(claim.capacity) + " can never be filled with " +
               plural(claim.weight, "permit") + " for each client, because " + why +
               " | the largest total that works is " + largest + ": use --of " + largest +
-              " in every client, or the option 'of' in a library | to admit more clients, divide "
-              "them among several lock names"};
+              " in every client, or the option 'of' in a library | if other clients take more "
+              "permits, keep the total and use --permits " +
+              fewest +
+              " for this one"
+              " | to admit more clients, divide them among several lock names"};
 }
 
 bool exceeds_room(const Claim& claim, std::size_t room) {
