@@ -104,10 +104,28 @@ has_run() { # COUNT
   has_run 3
 }
 
-@test "the script of a shell is its program" {
-  start '01-05 03:07:01' '7 3 * * *' sh -c backup
-  run -125 start '01-05 05:00:01' '0 5 * * *' sh -c cleanup
-  has_run 1
+@test "a wrapper or a shell does not make two jobs one program" {
+  local wrapper day=1
+  for wrapper in 'sh -c' 'nice -n 5' '/usr/bin/env A=b timeout 1h'; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    start "01-0$day 03:07:01" '7 3 * * *' $wrapper backup
+    # shellcheck disable=SC2086
+    run -125 start "01-0$((day++)) 05:00:01" '0 5 * * *' $wrapper cleanup
+  done
+  has_run 3
+}
+
+@test "a job takes its schedule back from a second job of the same program, and keeps it" {
+  local day
+  start '01-05 03:07:01' '7 3 * * *' backup
+  start '01-05 05:00:01' '0 5 * * *' backup --prune # This looks like an edit.
+  for day in 06 07; do
+    start "01-$day 03:07:01" '7 3 * * *' backup
+    run -125 start "01-$day 05:00:01" '0 5 * * *' backup --prune
+  done
+  run -125 start '01-08 05:00:01' '0 5 * * *' backup --prune
+  run -2 in_utc '01-08 05:53:00' dex-lock check job
+  has_run 4
 }
 
 @test "a host in another time zone neither repeats a run nor skips it silently" {

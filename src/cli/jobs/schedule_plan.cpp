@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <ranges>
 #include <utility>
@@ -15,12 +16,23 @@
 namespace dexlock {
 namespace {
 
-// A shell runs anything, so the script of `sh -c` is part of the program.
+bool starts_another_program(std::string_view word) {
+  constexpr auto kLaunchers = std::to_array<std::string_view>(
+      {"sh", "bash", "dash", "zsh", "python", "perl", "php", "ruby", "node", "java", "env", "nice",
+       "ionice", "nohup", "sudo", "timeout"});
+  word = word.substr(word.rfind('/') + 1);
+  word = word.substr(0, word.find_last_not_of("0123456789.") + 1);  // An example is python3.11.
+  return std::ranges::count(kLaunchers, word) > 0;
+}
+
+// A wrapper or an interpreter runs anything, so the program includes what it starts.
 std::span<const std::string> program_words(std::span<const std::string> command) {
-  const bool is_script = command.size() > 2 && command[0].ends_with("sh") &&
-                         command[1].starts_with('-') && !command[1].starts_with("--") &&
-                         command[1].ends_with('c');
-  return command.first(is_script ? 3 : 1);
+  const auto is_program = [](std::string_view word) {
+    const bool is_setting = word.find_first_of("-0123456789") == 0 || word.contains('=');
+    return !is_setting && !starts_another_program(word);
+  };
+  const auto before = std::ranges::find_if(command, is_program) - command.begin();
+  return command.first(std::min(static_cast<std::size_t>(before) + 1, command.size()));
 }
 
 // The command is left out, because its arguments may be secret. The next start stores it.
@@ -142,9 +154,31 @@ std::string salt_for(const ScheduleRequest& request, const StoredSchedule& store
              : stored.command_digest;
 }
 
+// No program matches this digest, so every other command with other times is another job.
+std::string pinned_program(const StoredSchedule& stored) {
+  return salted_digest(stored.command_digest, "pinned " + stored.command_digest);
+}
+
+// Returns true if a start with other times and arguments has taken the lock's schedule from this
+// very job. The job has come back, so that start was a second job and not an edit.
+bool was_displaced(const ScheduleRequest& request, const StoredSchedule& stored,
+                   const std::string& wanted) {
+  return request.is_start &&
+         is_digest_of(stored.replaced_digest,
+                      wanted + salted_digest(stored.command_digest, request.command));
+}
+
 StoredSchedule with_other_times(const ScheduleRequest& request, const Record& record,
                                 const SchedulePlan& plan, StoredSchedule stored) {
-  stored.replaced_digest = salted_digest(salt_for(request, stored), stored.text());
+  const bool may_displace =
+      request.is_start && !is_digest_of(stored.command_digest, request.command);
+  const bool comes_back = was_displaced(request, stored, plan.stored.text());
+  stored.replaced_digest = salted_digest(
+      salt_for(request, stored), stored.text() + (may_displace ? stored.command_digest : ""));
+  if (comes_back) {
+    stored.command_digest = salted_digest(stored.command_digest, request.command);
+    stored.program_digest = pinned_program(stored);
+  }
   stored.expression = plan.stored.expression;
   stored.zone = plan.stored.zone;
   stored.since = request.is_start ? plan.times.change_applies : plan.stored.since;
@@ -163,7 +197,9 @@ void add_command(const ScheduleRequest& request, const Record& record, ScheduleP
   if (!request.command.empty() && !keeps_other) {
     const std::string salt = salt_for(request, stored);
     stored.command_digest = salted_digest(salt, request.command);
-    stored.program_digest = salted_digest(salt, request.program);
+    if (stored.program_digest != pinned_program(stored)) {
+      stored.program_digest = salted_digest(salt, request.program);
+    }
   }
 }
 
