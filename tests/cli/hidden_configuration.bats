@@ -61,13 +61,32 @@ hide_with() {
   dex-lock unreserve --as ci staging
   touch finish
   [ "$(status_of holder)" = 0 ]
-  dex-lock break stuck --token 1
-  dex-lock freeze job
-  dex-lock unfreeze job
-  dex-lock status
+  DEXLOCK_CONF=$PLACE/opt/conf dex-lock freeze job
+  for command in 'break stuck --token 1' 'unfreeze job' status; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    run -0 dex-lock $command
+    [[ $output == *"warning: $REFUSAL"* ]]
+  done
   for name in job staging nightly; do
     DEXLOCK_CONF=$PLACE/opt/conf dex-lock run --try "$name" -- true
   done
+}
+
+@test "freeze, once, check and a schedule do not use the group that may be the wrong one" {
+  local command
+  dex-lock run job -- true
+  hide_with "dir:$PLACE/trial"
+  dex-lock init-lock
+  for command in 'freeze job' 'once job key' 'once job --reset' 'once job --schedule @daily'; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    run -78 dex-lock $command
+    [[ $output == *"$REFUSAL"* ]]
+  done
+  run -3 dex-lock check --all
+  [[ $output == *"$REFUSAL"* ]]
+  run -125 dex-lock run --schedule @daily job -- true
+  DEXLOCK_CONF=$PLACE/opt/conf run -0 dex-lock list --json
+  [[ $output == *'"locks":[]'* ]]
 }
 
 @test "a script keeps the lock that it acquired through the directory that is hidden afterward" {
@@ -95,4 +114,20 @@ hide_with() {
   dex-lock run job -- true
   run -125 on_new_host dex-lock run job -- true
   [[ $output == *"$REFUSAL"*"the servers of $HIDDEN have no locks yet, or do not respond"* ]]
+}
+
+@test "two spellings of plain SSH servers are accepted, and another remote_path is not" {
+  export DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server LOCAL_SERVERS=$PLACE/servers DEXLOCK_KEEPER_IDLE=0
+  mkdir servers
+  for name in s1 s2 s3; do
+    mkdir "servers/$name"
+    for alias in "locks@$name" "$name.example" "locks@$name.example"; do ln -s "$name" "servers/$alias"; done
+  done
+  echo locks@s{1,2,3}.example >"$HIDDEN/lock_servers"
+  eventually dex-lock run job -- true
+  hide_with locks@s{1,2,3}
+  eventually on_new_host dex-lock run job -- true
+  echo other >opt/conf/remote_path
+  run -125 on_new_host dex-lock run job -- true
+  [[ $output == *"$REFUSAL"* && ! -e servers/s1/other ]]
 }

@@ -32,7 +32,8 @@ struct RecentRefusals {
     Error error;
   };
   Mutex mutex;
-  std::map<std::string, Refusal> by_problem GUARDED_BY(mutex);
+  // A call that may form the group can succeed where another has just failed.
+  std::map<std::pair<std::string, bool>, Refusal> by_problem GUARDED_BY(mutex);
 };
 
 // Returns nothing if the servers have no group or do not respond.
@@ -67,9 +68,9 @@ Error ignored_config_error(const IgnoredConfig& ignored, const std::string& find
           fmt::format("{}, and {} | {}", ignored.problem, finding, ignored.remedy)};
 }
 
-// Only with `may_write` does this form a group, or save the answer for later requests.
+// A match is saved, so that later calls need not ask the servers.
 Result<void> compare_group_ids(const ClientContext& context, const IgnoredConfig& ignored,
-                               bool may_write) {
+                               bool may_form) {
   const auto other = ClientContext::load(ignored.places);
   if (!other) {
     return std::unexpected(
@@ -81,14 +82,14 @@ Result<void> compare_group_ids(const ClientContext& context, const IgnoredConfig
   auto ours = known_group_id(context, query_group_of(context));
   auto reached = query_group_of(*other);
   // Servers that have never been used have no ID yet, under either spelling.
-  if (may_write && !ours && !known_group_id(*other, reached)) {
+  if (may_form && !ours && !known_group_id(*other, reached)) {
     form_group_of(context);
     ours = known_group_id(context);
     reached = ours ? query_group_of(*other) : std::nullopt;
   }
   const auto theirs = known_group_id(*other, reached);
   if (ours && ours == theirs) {
-    if (may_write && reached && !other->memory.group()) {
+    if (reached && !other->memory.group()) {
       static_cast<void>(other->memory.remember_group(reached->group, reached->moved));
     }
     return {};
@@ -99,6 +100,26 @@ Result<void> compare_group_ids(const ClientContext& context, const IgnoredConfig
                    : fmt::format("the two may select different locks | the servers of {} "
                                  "have no locks yet, or do not respond",
                                  ours ? other->config.source : context.config.source)));
+}
+
+Result<void> compare_all_group_ids(const ClientContext& context, bool may_form) {
+  for (const IgnoredConfig& ignored : context.ignored) {
+    auto& recent = of_this_process<RecentRefusals>();
+    const MutexLock lock(recent.mutex);
+    const auto began = std::chrono::steady_clock::now();
+    const auto known = recent.by_problem.find({ignored.problem, may_form});
+    if (known != recent.by_problem.end() && began < known->second.until) {
+      return std::unexpected(known->second.error);
+    }
+    if (auto same = compare_group_ids(context, ignored, may_form); !same) {
+      const auto now = std::chrono::steady_clock::now();
+      recent.by_problem.insert_or_assign(
+          {ignored.problem, may_form},
+          RecentRefusals::Refusal{now + kRefusalReuseFactor * (now - began), same.error()});
+      return same;
+    }
+  }
+  return {};
 }
 
 // Returns the group in which the owner holds its lock at this moment.
@@ -117,23 +138,7 @@ void set_library_user(LibraryUser user) noexcept {
 }
 
 Result<void> admit_request(const ClientContext& context) {
-  for (const IgnoredConfig& ignored : context.ignored) {
-    auto& recent = of_this_process<RecentRefusals>();
-    const MutexLock lock(recent.mutex);
-    const auto began = std::chrono::steady_clock::now();
-    const auto known = recent.by_problem.find(ignored.problem);
-    if (known != recent.by_problem.end() && began < known->second.until) {
-      return std::unexpected(known->second.error);
-    }
-    if (auto same = compare_group_ids(context, ignored, /*may_write=*/true); !same) {
-      const auto now = std::chrono::steady_clock::now();
-      recent.by_problem.insert_or_assign(
-          ignored.problem,
-          RecentRefusals::Refusal{now + kRefusalReuseFactor * (now - began), same.error()});
-      return same;
-    }
-  }
-  return {};
+  return compare_all_group_ids(context, /*may_form=*/true);
 }
 
 Result<void> admit_owner(const ClientContext& context, const OwnerState& owner) {
@@ -154,13 +159,24 @@ ClientContext context_of_holder(ClientContext context, const OwnerState& owner) 
   return context;
 }
 
+Result<void> check_ignored_configs() {
+  const auto context = ClientContext::load();
+  return context ? compare_all_group_ids(*context, /*may_form=*/false) : Result<void>();
+}
+
+void warn_of_ignored_configs(const ClientContext& context) {
+  if (const auto same = compare_all_group_ids(context, /*may_form=*/false); !same) {
+    warn_once("warning: " + same.error().text);
+  }
+}
+
 void examine_ignored_configs(const std::function<void(const Diagnosis&)>& tell) {
   const auto context = ClientContext::load();
   if (!context) {  // Other checks report this.
     return;
   }
   for (const IgnoredConfig& ignored : context->ignored) {
-    if (const auto same = compare_group_ids(*context, ignored, /*may_write=*/false); !same) {
+    if (const auto same = compare_group_ids(*context, ignored, /*may_form=*/false); !same) {
       tell({.grade = Grade::fail, .check = "configuration", .text = same.error().text});
     }
   }

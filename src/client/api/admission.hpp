@@ -1,5 +1,5 @@
 // Refuses new requests while an ignored configuration directory may select other locks. Renewals,
-// releases, reads and repairs are never refused for this reason.
+// releases and repairs are never refused for this reason.
 //
 // Threads: any. If the files cannot decide, a call waits a few seconds for the servers.
 #pragma once
@@ -21,7 +21,13 @@ namespace dexlock {
 // directory hid it. Otherwise returns `context`.
 [[nodiscard]] ClientContext context_of_holder(ClientContext context, const OwnerState& owner);
 
-// Reports why admit_request() would fail. It creates no store.
+// The remaining functions compare the directories like admit_request(), but create no store.
+
+// This is for commands whose answer would be wrong if it came from the other group. It succeeds if
+// the configuration cannot be loaded, because the command then reports that itself.
+[[nodiscard]] Result<void> check_ignored_configs();
+// This is for reads and repairs, which have to work with either group.
+void warn_of_ignored_configs(const ClientContext& context);
 void examine_ignored_configs(const std::function<void(const Diagnosis&)>& tell);
 
 }  // namespace dexlock

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/client_state.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/engine/quorum_status.hpp"
@@ -22,7 +23,9 @@ struct CallEngine::Resources {
 Result<ClientContext> context_for_lock(const std::string& name, const Client& client) {
   TRY(LockName::parse(name));
   TRY_ASSIGN(const auto fixed, ClientState::settings_of(client));
-  return fixed ? Result<ClientContext>(fixed->client) : ClientContext::load();
+  TRY_ASSIGN(auto context, fixed ? Result<ClientContext>(fixed->client) : ClientContext::load());
+  warn_of_ignored_configs(context);
+  return context;
 }
 
 Result<CallEngine> CallEngine::open(const std::string& name, const Options& options,

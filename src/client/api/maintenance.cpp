@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
@@ -64,6 +65,7 @@ Result<ChangeOutcome> hold_lock(const HoldOptions& options, Remarks& remarks) {
                 "the note must not start with \"moving here\" or \"moving away\", because these "
                 "phrases are reserved for dex-lock migrate");
   }
+  TRY(check_ignored_configs());
   TRY_ASSIGN(auto call, CallEngine::open(options.name, {.remarks = &remarks}));
   TRY_ASSIGN(const auto outcome, call.amend(PutOnHold{options.note}));
   if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
