@@ -19,6 +19,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
@@ -185,6 +186,13 @@ int print_finished_jobs(const std::string& name, const std::string& key, bool js
   return said != 0 ? said : found ? kOk : kNot;
 }
 
+constexpr const char* kOnceDescription =
+    "Lists the jobs that `dex-lock run --once` or `--schedule` has completed under the lock "
+    "NAME. A key stays done until it is reset, and the latest 16 have details. If you pass KEY, "
+    "the exit status is 0 if that job is done and 1 otherwise. This command also stores and "
+    "removes a job's schedule, "
+    "and snoozes its alerts.";
+
 constexpr const char* kOnceExamples = R"(examples:
   # list the nightly jobs that have completed
   dex-lock once nightly
@@ -201,13 +209,7 @@ constexpr const char* kOnceExamples = R"(examples:
 }  // namespace
 
 int once_command(std::span<const std::string> words) {
-  CLI::App app(
-      "Lists the jobs that `dex-lock run --once` or `--schedule` has completed under the lock "
-      "NAME. A key stays done until it is reset, and the latest 16 have details. If you pass KEY, "
-      "the exit status is 0 if "
-      "that job is done and 1 otherwise. This command also stores and removes a job's schedule, "
-      "and snoozes its alerts.",
-      "dex-lock once");
+  CLI::App app(kOnceDescription, "dex-lock once");
   app.group("Hold a lock");
   app.footer(kOnceExamples);
   std::string name;
@@ -249,6 +251,9 @@ int once_command(std::span<const std::string> words) {
   }
   if (const auto status = parse_words(app, words)) {
     return *status;
+  }
+  if (const auto clear = check_ignored_configs(); !clear) {
+    return failed_by(clear.error());
   }
   if (app.count("--schedule") > 0) {
     // The first word of the command was parsed as KEY.

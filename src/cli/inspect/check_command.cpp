@@ -16,6 +16,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admission.hpp"
 #include "os/mutex.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/migration.hpp"
@@ -254,8 +255,10 @@ JobCheck run_check(const CheckArguments& given) {
     alert.check->warnings.push_back(check.message);
     return *alert.check;
   };
-  auto reading =
-      std::async(std::launch::async, [&] { return read_and_check(given, *limits, alert); });
+  auto reading = std::async(std::launch::async, [&] {
+    const auto clear = check_ignored_configs();
+    return clear ? read_and_check(given, *limits, alert) : unknown(clear.error().text);
+  });
   if (reading.wait_for(limit) != std::future_status::ready) {
     // Returning would wait for the thread that hangs.
     std::_Exit(

@@ -43,6 +43,7 @@ std::vector<std::string> usual_list() {
 Result<ClientContext> repair_context(const ConfigPlaces& places = standard_config_places()) {
   TRY_ASSIGN(auto context, ClientContext::load(places));
   context.binding = {};
+  warn_of_ignored_configs(context);
   return context;
 }
 
@@ -51,6 +52,7 @@ Result<ClientContext> checked_context(
     std::chrono::milliseconds limit = InspectorOptions().patience) {
   TRY_ASSIGN(auto context, ClientContext::load());
   TRY(check_group_unchanged(context, limit));
+  warn_of_ignored_configs(context);
   return context;
 }
 

@@ -11,6 +11,7 @@
 #include "base/message_lines.hpp"
 #include "base/try.hpp"
 #include "client/admin/archive_admin.hpp"
+#include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
 #include "client/api/scheduled_jobs.hpp"
@@ -218,8 +219,10 @@ void async_store_schedule(const std::string& name, ScheduleUpdate update, std::s
                           std::function<void(Result<ScheduleOutcome>)> done) {
   const auto parsed = LockName::parse(name);
   const auto source = parsed ? shared_source() : std::unexpected(parsed.error());
-  if (!source) {
-    done(std::unexpected(source.error()));
+  const auto admitted =
+      source ? admit_request(source->context->client) : std::unexpected(source.error());
+  if (!admitted) {
+    done(std::unexpected(admitted.error()));
     return;
   }
   start_detached<ScheduleOutcome>(

@@ -100,8 +100,8 @@ Result<TimedOutcome> get_lock_and_clean_up(const Interruption& interruption,
   if (is_watched) {
     interruption.start_watching();
   }
-  TRY(admit_owner(call.context, call.lock.state));
   follow_hold(call, /*releases=*/false);
+  TRY(admit_owner(call.context, call.lock.state));
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
     return start_get_lock(engine, call.lock, options, remarks, std::move(done), is_monitor);
