@@ -266,6 +266,8 @@ with dexlock.Client(config_dir="conf").lock("job"): pass'
   done
   rm conf/sshopt
   [ "$(on_new_host token)" = 2 ]
+  run -1 dex-lock doctor --clock-time 0
+  [[ $output == *"identity: other users may hold the same locks, because s1 has no user name"*"as in: locks@s1"* ]]
   echo "$PLACE/absolute" >conf/remote_path
   [ "$(on_new_host token)" = 1 ]
 }

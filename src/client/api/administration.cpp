@@ -20,6 +20,7 @@
 #include "client/api/admission.hpp"
 #include "client/api/former_group.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
+#include "client/config/personal_address.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/warn.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -68,6 +69,19 @@ Result<ClientContext> context_of(const std::optional<std::string>& dir, std::str
   }
   return repair_context(
       {.explicit_dir = *dir, .installation_dir = {}, .user_dir = {}, .system_dir = {}});
+}
+
+// An existing group opens at any address, but another user may have a group of its own there.
+void examine_accounts(const Config& config, const std::function<void(const Diagnosis&)>& tell) {
+  const std::string problem =
+      personal_address_refusal("other users may hold the same locks", config, config.servers);
+  if (!problem.empty() && !config.group) {
+    tell({.grade = Grade::fail,
+          .check = "identity",
+          .text = problem,
+          .remedy = "ssh SERVER id -un prints the account that you use now; the group's ID must be "
+                    "the same after the change"});
+  }
 }
 
 struct BothContexts {
@@ -230,6 +244,7 @@ void examine(const ExamineOptions& options, const std::function<void(const Diagn
   examine_platform(tell);
   if (config) {
     examine_backends(*config, tell);
+    examine_accounts(*config, tell);
     std::optional<HostMemory> memory;
     if (paths) {
       memory = memory_of_servers(paths->state_dir, *config);
