@@ -153,29 +153,6 @@ TEST_F(RenewalScheduleTest, StalledServersDoNotMakeSeveralCohortsExceedTheLimit)
   EXPECT_EQ(std::ranges::count(held_, 0, &Held::refused), 400);
 }
 
-TEST_F(RenewalScheduleTest, TEMPTwoCohorts) {
-  hold(80, 32, 2);
-  ASSERT_TRUE(all_are_renewed(2));
-  for (int i = 0; i < 20; ++i) {
-    hang(3);
-    advance(60ms);
-    hang(0);
-    advance(37ms);
-  }
-  EXPECT_EQ(std::ranges::count(held_, 0, &Held::refused), 80);
-}
-TEST_F(RenewalScheduleTest, TEMPOneCohort) {
-  hold(80, 32, 1);
-  ASSERT_TRUE(all_are_renewed(2));
-  for (int i = 0; i < 20; ++i) {
-    hang(3);
-    advance(60ms);
-    hang(0);
-    advance(37ms);
-  }
-  EXPECT_EQ(std::ranges::count(held_, 0, &Held::refused), 80);
-}
-
 TEST_F(RenewalScheduleTest, UndisturbedLeasesShareARequestAndOthersSeeTheirHeartbeats) {
   hold(40, 1024);
   ASSERT_TRUE(all_are_renewed(3));
