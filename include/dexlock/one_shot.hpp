@@ -85,9 +85,8 @@ DEXLOCK_API [[nodiscard]] Result<std::vector<std::string>> check_configuration()
 // or of all who use the same lock servers. Errors: bad_config, io.
 DEXLOCK_API [[nodiscard]] Result<std::string> lock_scope();
 
-// Says in one line, without asking any server, that this host is about to use other locks than
-// before on the same lock servers: another remote_path, for example. Nothing if it knows no others,
-// or has used these already.
+// Returns one line, once, if this host has learned that its list of lock servers is outdated. It
+// asks no server.
 DEXLOCK_API [[nodiscard]] std::optional<std::string> change_of_locks();
 
 // What this owner and each server know of the lock, as text for people.

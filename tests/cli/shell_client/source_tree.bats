@@ -145,7 +145,7 @@ direct_conf() {
   [ -d "$TREE.locks/dex-lock-store" ]
 
   SSHD_REMOTE_PATH=$SERVER/older/dex-lock write_conf conf s1
-  get-lock job 600 0 20
+  on_host other get-lock job 600 0 20
   tar -xf "$BATS_FILE_TMPDIR/source.tar" -C "$SERVER/older"
   run -1 on_new_host get-lock job 600 0 20
   [ ! -e "$SERVER/older/dex-lock.locks" ]
