@@ -69,7 +69,7 @@ with_users() {
   ctl --user root:secret role grant-permission locks --prefix=true read /other/
   ctl --user root:secret role grant-permission locks readwrite /other/a /other/g
   ctl --user root:secret role grant-permission locks readwrite /other/h /other/z
-  run ! within 60 dex-lock status
+  run ! on_host other within 60 dex-lock status
   [[ $output == *"cannot take locks"* ]]
 }
 
@@ -196,7 +196,8 @@ restore_snapshot() {
 }
 
 @test "raised tokens keep their holders, and survive the loss of the group's key" {
-  dex-lock run idle -- true
+  get-lock --owner me idle # A lock with the outcome of a run would never expire.
+  release-lock --owner me idle
   record=$(ctl get --print-value-only /dex-lock/v1/lock/idle)
   { echo; for n in {1..100}; do echo "put /dex-lock/v1/lock/idle$n \"$record\""; done; echo; echo; } | ctl txn >/dev/null
   dex-lock run x -- sh -c 'touch "$0/held"; until [ -e "$0/raised" ]; do sleep 0.1; done' "$BATS_TEST_TMPDIR" 3>&- &
