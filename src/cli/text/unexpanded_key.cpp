@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "base/quoted_text.hpp"
+#include "cli/guard/token_record.hpp"
 
 namespace dexlock {
 namespace {
@@ -44,8 +45,9 @@ std::optional<std::string> unexpanded_key_error(std::string_view key) {
                          "put the key in double quotes"
                        : "looks like a date format, which dex-lock does not expand | use "
                          "--schedule for a recurring job") +
-         " | if the key is meant literally, pass its checksum instead: --once \"$(printf %s "
-         "\"$KEY\"|sha256sum|cut -c1-32)\"";
+         " | if the key is meant literally, pass its checksum instead, which this command prints: "
+         "printf %s " +
+         quoted_word(std::string(key)) + " | sha256sum | cut -c1-32";
 }
 
 }  // namespace dexlock
