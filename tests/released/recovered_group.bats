@@ -59,7 +59,9 @@ END
 
 @test "a Client with its state of 0.7.0 refuses another group" {
   rm -r s1/.dex-lock
-  dex-lock run other -- true
+  mkdir accounts
+  ln -s ../s1 accounts/locks@s1
+  DEXLOCK_SERVERS=locks@s1 LOCAL_SERVERS=$PLACE/accounts dex-lock run other -- true
   run -1 token_of_client
   [[ $output == *d3836ba2* ]]
 }

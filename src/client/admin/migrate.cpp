@@ -11,6 +11,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/lock_move.hpp"
 #include "client/admin/lock_scan.hpp"
+#include "client/admin/move_notice.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/admin/package_locks.hpp"
 #include "client/host/used_groups.hpp"
@@ -331,22 +332,44 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
   }
 }
 
-Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientContext& source,
-                                                 const ClientContext& target,
-                                                 const MigrationOptions& options,
-                                                 Remarks& remarks) {
-  MigrationRun run{options, remarks, {runtime, source, remarks}, {runtime, target, remarks}};
+namespace {
+
+Result<std::vector<std::string>> begin_group_move(MigrationRun& run) {
   TRY_ASSIGN(const auto migration, run.identify());
   GroupMove group(run, migration);
   TRY_ASSIGN(auto names, group.begin());
   // From here on, the new servers are the right ones for every lock.
-  if (const auto noted = note_group_moved(source.paths, migration.from, migration.to); !noted) {
-    remarks.warnings.push_back(noted.error().text);
+  if (const auto noted = note_group_moved(run.from.context().paths, migration.from, migration.to);
+      !noted) {
+    run.remarks.warnings.push_back(noted.error().text);
   }
   // Clients wait for every lock that has not moved, so a long job must not delay the free ones.
   std::ranges::sort(names, {}, [&group](const std::string& name) {
     return std::tuple(package_role(name), group.was_held(name), name);
   });
+  return names;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientContext& source,
+                                                 const ClientContext& target,
+                                                 const MigrationOptions& options,
+                                                 Remarks& remarks) {
+  MigrationRun run{options, remarks, {runtime, source, remarks}, {runtime, target, remarks}};
+  return begin_group_move(run);
+}
+
+Result<std::vector<std::string>> begin_published_migration(Runtime& runtime,
+                                                           const ClientContext& source,
+                                                           const ClientContext& target,
+                                                           const MigrationOptions& options,
+                                                           Remarks& remarks) {
+  MigrationRun run{options, remarks, {runtime, source, remarks}, {runtime, target, remarks}};
+  TRY_ASSIGN(auto names, begin_group_move(run));
+  if (const auto published = publish_move(source, run.to); !published) {
+    remarks.warnings.push_back(published.error().text);
+  }
   return names;
 }
 

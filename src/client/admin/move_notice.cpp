@@ -40,10 +40,9 @@ Result<void> clear_notice(Runtime& runtime, const ClientContext& target, const s
 
 }  // namespace
 
-Result<void> publish_move(Runtime& runtime, const ClientContext& source,
-                          const ClientContext& target) {
+Result<void> publish_move(const ClientContext& source, MigrationSide& target) {
   const std::string id = source_group_id(source);
-  TRY(move_directory_file(source).replace(target.config.source + '\n'));
+  TRY(move_directory_file(source).replace(target.context().config.source + '\n'));
   // A value protects the lock from prune. A closed gate means that the lock exists already, and
   // is moving back with all others.
   const auto give_value = [&id](const Record& base, const ReleaseSpec& spec) {
@@ -56,10 +55,8 @@ Result<void> publish_move(Runtime& runtime, const ClientContext& source,
     next.op = spec.op;
     return Change::write(std::move(next));
   };
-  Remarks unused;
-  MigrationSide side(runtime, target, unused);
-  side.switch_to(moved_from_lock(id));
-  const auto outcome = side.alter(give_value);
+  target.switch_to(moved_from_lock(id));
+  const auto outcome = target.alter(give_value);
   if (!outcome) {
     return fail(outcome.error().code,
                 "clients will refuse the new configuration, because " + moved_from_lock(id) +

@@ -6,15 +6,23 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/config/client_context.hpp"
 #include "client/engine/runtime.hpp"
+#include "dexlock/maintenance.hpp"
 
 namespace dexlock {
 
+class MigrationSide;
+
 // This host must have saved the group of `source`.
-[[nodiscard]] Result<void> publish_move(Runtime& runtime, const ClientContext& source,
-                                        const ClientContext& target);
+[[nodiscard]] Result<void> publish_move(const ClientContext& source, MigrationSide& target);
+
+// Does begin_migration() and then publish_move(), over the same connections.
+[[nodiscard]] Result<std::vector<std::string>> begin_published_migration(
+    Runtime& runtime, const ClientContext& source, const ClientContext& target,
+    const MigrationOptions& options, Remarks& remarks);
 
 // Returns the destination's directory, if this host has begun a move from the group of `source`.
 [[nodiscard]] std::optional<std::string> directory_of_move(const ClientContext& source);

@@ -192,11 +192,7 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
                                                  Remarks& remarks) {
   TRY_ASSIGN(const auto both, contexts_of(options));
   SystemRuntime runtime;
-  TRY_ASSIGN(auto names, begin_migration(runtime, both.from, both.to, options, remarks));
-  if (const auto published = publish_move(runtime, both.from, both.to); !published) {
-    remarks.warnings.push_back(published.error().text);
-  }
-  return names;
+  return begin_published_migration(runtime, both.from, both.to, options, remarks);
 }
 
 Result<void> give_up_migration(const std::optional<std::string>& from) {

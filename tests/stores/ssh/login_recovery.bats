@@ -162,7 +162,7 @@ call_has_logged_in() {
 @test "a get-lock loop connects to a server even if each call ends before a master can start" {
   needs_linux "the keeper"
   SSHD_REMOTE_PATH=three write_conf "$DEXLOCK_CONF" s1 s2 s3
-  DEXLOCK_KEEPER_IDLE=0 init-lock x
+  DEXLOCK_KEEPER_IDLE=0 init-lock --new-group x
   BEFORE=$((BEFORE + $(logins)))
   touch marker # A master would run in another directory.
   echo 'Match originalhost s1 exec "test -e marker || sleep 30"' >>"$SSHD_DIR/ssh_config"
