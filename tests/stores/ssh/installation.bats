@@ -203,6 +203,7 @@ check_next_release() {
   mv s1/suite/plain s1/suite/dex-lock-sh-0.6.0
   run -1 get_in suite/dex-lock-sh-0.6.0 existing
   get_in dex-lock-sh-0.6.0/locks inner
+  rm -r state-waiter state-upgraded # They have used the other path.
   is_refused_for "$PLACE/s1/dex-lock-sh-0.7.0/locks" dex-lock-sh-0.6.0/locks
 }
 
@@ -240,6 +241,7 @@ check_next_release() {
   local suite
   suite=$(server_home 1)/suite
   mkdir s1
+  empty_home
   echo s1 >"$suite/dex-lock/conf/lock_servers"
   echo "$suite/dex-lock/" >"$suite/dex-lock/conf/remote_path"
   export LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../../lib/local-server
