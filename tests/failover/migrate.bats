@@ -22,6 +22,13 @@ switch_to() {
   mv conf/lock_servers.new conf/lock_servers
 }
 
+# Only a complete move with --all lets a host switch its list without this step.
+accept_new_group() {
+  init-lock --new-group
+  on a init-lock --new-group
+  on b init-lock --new-group
+}
+
 starts() { grep -c ^start journal-web; }
 
 # A supervisor that reports a new digest to the current servers has also read the settings there.
@@ -71,6 +78,7 @@ both_report() { [ "$(dex-lock failover status --json | grep -o '"alive": *true' 
   dex-lock failover stop web
   dex-lock migrate --to new failover/web
   switch_to new
+  accept_new_group
   both_follow
   [ "$(starts)" -eq 1 ]
   dex-lock failover start web
@@ -102,6 +110,7 @@ both_report() { [ "$(dex-lock failover status --json | grep -o '"alive": *true' 
   [ "$(starts)" -eq 1 ]
   switch_to old
   dex-lock migrate --give-up
+  accept_new_group
   dex-lock unfreeze failover/web/control
   DEXLOCK_CONF=$PLACE/new dex-lock unfreeze --force failover/web/control
   dex-lock migrate --from new --to old failover/web/host/a failover/web/host/b failover/web
