@@ -26,6 +26,7 @@ for key in sys.argv[2:]:
     [ "$output" = ran ]
     run -64 dex-lock run --quiet -E 0 --once "$key" report -- echo ran
     [[ $output == 'dex-lock: the job did not run'*'is done, and looks'* ]]
+    [ "$(sh -c "${output##*prints: }")" = "$(printf %s "$key" | sha256sum | cut -c1-32)" ]
   done
 }
 

@@ -21,7 +21,7 @@ down denied login unused full held command
 1    77     77    0      74   1q   get-lock --owner me --print-token NAME 600
 0    0      0     0      0    0    release-lock --owner me NAME
 1    77     77    -      0    -    release-lock --owner me to-release
-0J   0J     0J    0J     74   0J   show --json NAME
+1J   1J     1J    0J     74   0J   show --json NAME
 0    0      0     0      74   0    show-lock NAME
 1J   1J     1J    0J     74   0J   list --json NAME
 1J   1J     1J    0J     74   0J   history --json NAME

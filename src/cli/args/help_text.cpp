@@ -138,8 +138,8 @@ std::string short_overview_text(std::span<const Command> commands) {
          rows({"run", "reserve", "unreserve"}) + "\nSee what is going on:\n" +
          rows({"list", "show", "history", "dashboard", "doctor"}) +
          "\nFind out when a job did not run:\n" + rows({"check", "once", "metrics"}) +
-         "\nList your lock servers in /etc/dex-lock/lock_servers, or set DEXLOCK_LOCAL=1\n"
-         "for a trial. See also `dex-lock COMMAND --help` and `dex-lock --help --all`.\n";
+         "\nList servers in /etc/dex-lock/lock_servers or DEXLOCK_SERVERS. For a trial, set\n"
+         "DEXLOCK_LOCAL=1. See also `dex-lock COMMAND --help` and `dex-lock --help --all`.\n";
 }
 
 std::string overview_text(std::span<const CommandText> commands) {

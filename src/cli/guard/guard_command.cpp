@@ -14,6 +14,7 @@
 #include "cli/guard/resource_place.hpp"
 #include "cli/guard/token_record.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/shown_text.hpp"
 #include "dexlock/exit_status.hpp"
 #include "os/environment.hpp"
 #include "protocol/record/lock_name.hpp"

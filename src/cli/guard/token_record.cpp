@@ -17,6 +17,7 @@
 
 #include "base/try.hpp"
 #include "cli/guard/token_place.hpp"
+#include "cli/text/shown_text.hpp"
 #include "os/platform/files.hpp"
 
 namespace dexlock {
@@ -93,14 +94,6 @@ Result<void> check_token_place(const std::filesystem::path& resource) {
 }
 
 }  // namespace
-
-std::string quoted_word(const std::string& word) {
-  std::string text = "'";
-  for (const char c : word) {
-    text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  }
-  return text + '\'';
-}
 
 Result<TokenRecord> TokenRecord::open(const std::string& path) {
   TRY_ASSIGN(const auto resource, resolve_resource(path));

@@ -16,9 +16,6 @@
 
 namespace dexlock {
 
-// Returns the text as one word of a POSIX shell.
-[[nodiscard]] std::string quoted_word(const std::string& word);
-
 class TokenRecord {
  public:
   // For the resource at `path`, which need not exist; its directory must. Fails with

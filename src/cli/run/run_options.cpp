@@ -168,7 +168,8 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
       "Runs COMMAND while holding the lock NAME. If the lock is lost, COMMAND is stopped before "
       "another client can acquire the lock. List the lock servers in "
       "/etc/dex-lock/lock_servers or in DEXLOCK_SERVERS, such as `locks@host1 locks@host2 "
-      "locks@host3` (SSH) or `postgresql://app@db/app`. For a trial, set DEXLOCK_LOCAL=1.",
+      "locks@host3` for SSH servers, or `postgresql://app@db/app`. For a trial, set "
+      "DEXLOCK_LOCAL=1.",
       "dex-lock run");
   app.group("Hold a lock")->footer(std::string(kRunNotes));
   RunArguments arguments{.options = options};

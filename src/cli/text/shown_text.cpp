@@ -136,4 +136,12 @@ std::string shown_moment(const std::optional<std::chrono::milliseconds>& moment)
   return moment ? moment_text(*moment) : "-";
 }
 
+std::string quoted_word(const std::string& word) {
+  std::string text = "'";
+  for (const char c : word) {
+    text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  }
+  return text + '\'';
+}
+
 }  // namespace dexlock

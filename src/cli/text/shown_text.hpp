@@ -38,5 +38,7 @@ namespace dexlock {
 [[nodiscard]] std::string shown_bytes(const std::optional<std::uint64_t>& bytes);
 // Of the wall clock: "2026-05-01 13:45:10" in the local time zone; "-" for nothing.
 [[nodiscard]] std::string shown_moment(const std::optional<std::chrono::milliseconds>& moment);
+// Returns the text as one word of a POSIX shell.
+[[nodiscard]] std::string quoted_word(const std::string& word);
 
 }  // namespace dexlock

@@ -4,7 +4,7 @@
 #include <cctype>
 
 #include "base/quoted_text.hpp"
-#include "cli/guard/token_record.hpp"
+#include "cli/text/shown_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -47,7 +47,7 @@ std::optional<std::string> unexpanded_key_error(std::string_view key) {
                          "--schedule for a recurring job") +
          " | if the key is meant literally, pass its checksum instead, which this command prints: "
          "printf %s " +
-         quoted_word(std::string(key)) + " | sha256sum | cut -c1-32";
+         quoted_word(std::string(key)) + "|sha256sum|cut -c1-32";
 }
 
 }  // namespace dexlock
