@@ -12,6 +12,7 @@
 #include "protocol/record/job_schedule.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/older_keys.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock {
 namespace {
