@@ -13,12 +13,14 @@
 #include "base/hidden_passwords.hpp"
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
+#include "client/admin/archive_admin.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/admin/member_change.hpp"
 #include "client/admin/move_notice.hpp"
 #include "client/api/admin_support.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/former_group.hpp"
+#include "client/api/scheduled_jobs.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/personal_address.hpp"
 #include "client/config/remembered_servers.hpp"
@@ -119,6 +121,13 @@ Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options,
   TRY_ASSIGN(const auto context, checked_context());
   const auto runtime = std::make_shared<SystemRuntime>();
   return prepare_pruning(*runtime, context, options, patterns, runtime);
+}
+
+Result<std::unique_ptr<Pruning>> prepare_done_key_pruning(
+    const PruneOptions& options, const std::vector<std::string>& patterns) {
+  TRY_ASSIGN(const auto context, checked_context());
+  const auto runtime = std::make_shared<SystemRuntime>();
+  return prepare_key_pruning(*runtime, context, options, patterns, runtime);
 }
 
 Result<RetiredServer> retire_server(const std::string& server) {

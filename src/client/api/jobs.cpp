@@ -10,7 +10,6 @@
 
 #include "base/message_lines.hpp"
 #include "base/try.hpp"
-#include "client/admin/archive_admin.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
@@ -23,7 +22,6 @@
 #include "client/ops/record_description.hpp"
 #include "client/ops/store_schedule.hpp"
 #include "client/ops/stored_value.hpp"
-#include "client/runtime/system_runtime.hpp"
 #include "dexlock/job.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/agreement.hpp"
@@ -197,13 +195,6 @@ static Result<ForgottenJobs> reset_jobs_of(const Client& client, const std::stri
                                            const std::string& key) {
   TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
   return reset_finished_keys(call.handle(), name, key);
-}
-
-Result<std::unique_ptr<Pruning>> prepare_done_key_pruning(
-    const PruneOptions& options, const std::vector<std::string>& patterns) {
-  TRY_ASSIGN(const auto context, ClientContext::load());
-  const auto runtime = std::make_shared<SystemRuntime>();
-  return prepare_key_pruning(*runtime, context, options, patterns, runtime);
 }
 
 Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key) {
