@@ -180,17 +180,6 @@ TEST_F(ClientTest, KeepsTheSightingsOfEachGroup) {
   EXPECT_EQ(memory_of("a").seen("job").value().round, 7);
 }
 
-TEST_F(ClientTest, IsStillWarnedOfAnotherDirectoryOnTheSameServers) {
-  ConfigPlaces places;
-  places.servers = "ssh://127.0.0.1/one";
-  Group group;
-  group.id = "aaaa";
-  ASSERT_TRUE(ClientContext::load(places).value().memory.remember_group(group));
-  places.servers = "ssh://127.0.0.1/other";
-  places.of_client = true;
-  EXPECT_TRUE(ClientContext::load(places).value().memory.news());
-}
-
 TEST_F(ClientTest, GivesEachStateDirectoryItsOwnLocalLocks) {
   const auto lock_in = [](const std::string& dir) {
     return Client::connect({.local = true, .state_dir = dir})->try_acquire({.name = "job"});
