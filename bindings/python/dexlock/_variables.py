@@ -13,11 +13,11 @@ from ._errors import Error
 from ._handlers import reraise_if_from_handler
 from ._settings import current_environment
 
-# These variables exist only to select the locks. The others can have further uses in a program, so a change only warns.
+# These variables exist only to select the locks. The others have further uses, so a change only warns.
 SELECTING_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_GROUP")
 COMMON_VARIABLES = ("DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME", "XDG_CONFIG_HOME")
-REFUSAL = ("%s has changed since this program's first call to dexlock, so the default client would use other locks than "
-           "it selects; set the variable before the first call, or create a dexlock.Client with the new settings")
+REFUSAL = ("%s has changed since this program's first call to dexlock, so the default client would use other locks "
+           "than it selects; set the variable before the first call, or create a dexlock.Client with the new settings")
 WARNING = """dex-lock: warning: %s has changed since this program's first call to dexlock, and the change is ignored
   the program keeps its earlier locks and credentials
   set the variable before the first call, or create a dexlock.Client with the new settings
