@@ -110,7 +110,7 @@ check_column() {
 }
 
 state_is_unknown() {
-  run -0 --separate-stderr dex-lock show --json job
+  run -1 --separate-stderr dex-lock show --json job
   [ "$(json '[d["lock"][key] for key in ("held", "holders", "last_token")]' <<<"$output")" = '[null, null, null]' ]
   # shellcheck disable=SC2154
   [[ $stderr == *'the state of job is unknown'*"$1"* ]]
