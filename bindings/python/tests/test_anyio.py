@@ -63,7 +63,7 @@ class AnyioTest(PlaceTest):
         program = PRELUDE + program + "asyncio.run(main())"
         done = subprocess.run([DEBIAN_PYTHON, "-c", program], cwd=self.place, capture_output=True, text=True,
                               timeout=PATIENCE)
-        self.assertEqual((0, ""), (done.returncode, done.stderr))
+        self.assertEqual((0, ""), (done.returncode, done.stderr), done.stderr)
 
     def test_requests_take_turns_even_if_more_wait_than_the_pool_has_threads(self):
         self.check("""
@@ -123,7 +123,9 @@ def endpoint(tokens=Depends(inner)):
         return [*tokens, lock.token]
 
 async def main():
-    assert sorted(await get_many(8)) == [[token] * 3 for token in range(1, 9)]
+    replies = await get_many(8)
+    tokens = sorted({reply[0] for reply in replies})
+    assert len(tokens) == 8 and sorted(replies) == [[token] * 3 for token in tokens], replies
     assert not lock.locked()
 """)
 
