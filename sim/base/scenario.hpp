@@ -146,10 +146,6 @@ struct Scenario {
   bool brief = false;
   bool absences = false;  // of a brief world: its first server is restarted again and again
 
-  // If this is set, the servers refuse a prepare that is so many rounds above their promise, as
-  // released servers do at 65,536 rounds. It requires `text`.
-  std::optional<std::uint64_t> round_step;
-
   bool forming = false;     // The run starts without a group.
   std::size_t shifted = 0;  // Then every second host's list is shifted by this many servers.
 

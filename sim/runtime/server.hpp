@@ -16,7 +16,6 @@
 #include "server/job_gathering.hpp"
 #include "server/store_turns.hpp"
 #include "sim/runtime/connection.hpp"
-#include "sim/runtime/round_step.hpp"
 #include "sim/runtime/server_disk.hpp"
 #include "sim/runtime/server_observer.hpp"
 #include "sim/runtime/simulation.hpp"
@@ -131,7 +130,6 @@ class Server {
   ServerDisk disk_;
   ServerObserver observer_;
   std::unique_ptr<ServerPlants> plants_;  // This is null unless the run has an injected bug.
-  RoundStep round_step_;
   ServerIdentity identity_;
   std::uint64_t identity_version_ = 0;
 

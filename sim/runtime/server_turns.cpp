@@ -105,9 +105,6 @@ void Server::take_turn(std::vector<StoreJob> jobs) {
     if (planted != nullptr) {
       plants_->before(jobs.front().connection, std::get<NumberedRequest>(served.front().what));
     }
-    if (const auto step = sim_.scenario.round_step) {
-      round_step_.enforce(served, *step);
-    }
     done = native_ ? native_->turns.take(std::move(served)) : answer_over_ssh(served.front());
     if (planted != nullptr) {
       plants_->after(planted->line);
@@ -185,9 +182,6 @@ void Server::inspect(const StoreJob& job, std::vector<OutputLine>& output) {
   const auto* asked = std::get_if<KeyRequest>(&request->line);
   if (asked != nullptr && plants_) {
     plants_->change_vote(*asked, line->parsed());
-  }
-  if (asked != nullptr && sim_.scenario.round_step) {
-    round_step_.on_reply(*asked, line->parsed());
   }
   const Connection* connection = find_open(job.connection);
   sim_.trace([&] {

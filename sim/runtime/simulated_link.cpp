@@ -129,7 +129,7 @@ class SimulatedLink final : public Link, private Connection::Client {
     brief_ = greeting->queue;
     session_ = make_native_session(
         [connection = connection_](const std::string& text) { connection->write(text); }, address_,
-        {}, brief_, process_.sim().scenario.round_step.value_or(kReleasedRoundStep));
+        {}, brief_);
     handlers_.on_greeting(ssh_handshake(*greeting));
   }
 

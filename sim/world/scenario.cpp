@@ -85,17 +85,6 @@ void draw_extras(Scenario& scenario, Random& random) {
   scenario.disturbed_runs = chance(random, 500'000);
 }
 
-// A server that has missed a few changes is then too far behind to vote. A majority needs that
-// server once another one has lost its disk.
-void draw_round_step(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
-  constexpr std::uint64_t kEvery = 7;
-  if (seed % kEvery == 0 && !limits.has_external_store()) {
-    scenario.round_step = std::uint64_t{2} << (seed / kEvery % 3);
-    scenario.text = scenario.ordered = true;
-    scenario.wipe_every = seed / kEvery % 2 == 0 ? 8 * scenario.lease : scenario.wipe_every;
-  }
-}
-
 void draw_network(Scenario& scenario, Random& random) {
   const Nanoseconds far = std::min<Nanoseconds>(milliseconds(50), scenario.lease / 100);
   scenario.delay_min = between(random, std::chrono::microseconds(50), far / 2);
@@ -178,7 +167,6 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   if (limits.plant == Plant::none) {
     draw_extras(scenario, random);
     scenario.rests = seed % 3 == 1;
-    draw_round_step(scenario, seed, limits);
   } else {
     scenario.events_max *= 2;
   }
@@ -272,9 +260,9 @@ std::string mix_text(const Scenario& scenario) {
          field("try", scenario.try_share) + field("store", scenario.store_share) +
          field("neighbors", scenario.neighbor_share) +
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
-         field("round_step", scenario.round_step.value_or(0)) + span("hang", scenario.hang_every) +
-         span("reset", scenario.reset_every) + span("wipe", scenario.wipe_every) +
-         field("stall", scenario.stall) + field("disturbed", scenario.disturbed_runs) +
+         span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
+         span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +
+         field("disturbed", scenario.disturbed_runs) +
          span("reconfigure", scenario.reconfigure_every) + field("idle", scenario.idle_locks) +
          span("far", scenario.far_delay) + field("forming", scenario.forming ? 1 : 0) +
          field("shifted", scenario.shifted) + span("delay_min", scenario.delay_min) +

@@ -19,7 +19,6 @@
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lost_servers.hpp"
-#include "client/admin/round_limit_check.hpp"
 #include "client/admin/server_sights.hpp"
 #include "client/config/named_group.hpp"
 #include "client/host/clock_rate.hpp"
@@ -275,10 +274,8 @@ class ServersExamination {
     const std::vector<std::size_t> voters = queries_.voters();
     // A server that is behind on a lock catches up when that lock is next used.
     std::vector<std::size_t> behind(queries_.size());
-    RoundLimitCheck rounds;
-    const auto scans = scan_locks(
-        queries_, "*", [&](const std::string& name, const std::vector<ShownState>& shown) {
-          rounds.add(name, shown);
+    const auto scans =
+        scan_locks(queries_, "*", [&](const std::string&, const std::vector<ShownState>& shown) {
           for (const ShownState& one : shown) {
             const auto newer = [&one](const ShownState& other) {
               return other.state.accepted > one.state.accepted;
@@ -290,9 +287,6 @@ class ServersExamination {
       tell_locks_of(server, scans[server], behind[server]);
       if (const auto warning = scans[server].limit_warning()) {
         tell_about(server, *warning);
-      }
-      if (const auto finding = rounds.examine(queries_, server)) {
-        tell_about(server, *finding);
       }
     }
   }

@@ -42,7 +42,6 @@ struct KnownLocks {
   std::map<std::string, std::vector<std::size_t>> damaged_on;  // Maps a lock to servers.
   std::map<std::size_t, std::string> unreadable;  // Maps a server to the reason why it failed.
   bool has_damage = false;                        // A lock or a list of names is damaged.
-  std::uint64_t highest_round = 0;
 };
 
 // Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
@@ -127,7 +126,6 @@ class LockSurvey {
     queries_.read(server, lock->first, [this, server, lock](const Reply& reply) {
       if (const auto* answer = std::get_if<Answer>(&reply)) {
         add(lock, answer->state.accepted, answer->state.value);
-        known_.highest_round = std::max(known_.highest_round, answer->state.promised.round);
       } else if (const auto& fault = std::get<Fault>(reply); is_damage(fault)) {
         known_.damaged_on[lock->first].push_back(server);
       } else {
@@ -418,14 +416,7 @@ void plan_repairs(const BlockingQueries& present, const KnownLocks& locks, std::
     plan.notes.push_back(
         fmt::format("the locks on {} cannot be read ({})", present.server(server).shown, why));
   }
-  // Beyond the limit, an older server could not load the lock, and would lose its vote.
-  const bool resets_rounds =
-      locks.highest_round > kReleasedRoundMax / 2 && locks.highest_round <= kReleasedRoundMax;
-  if (resets_rounds) {
-    plan.notes.emplace_back(
-        "this resets the round numbers of a lock that is outgrowing versions before 0.6.0");
-  }
-  plan.changes = plan.changes || ((locks.has_damage || resets_rounds) && readable >= needed);
+  plan.changes = plan.changes || (locks.has_damage && readable >= needed);
 }
 
 // This host and the unknown holders may all have the least accurate clocks that are supported.

@@ -30,10 +30,6 @@ inline constexpr std::uint64_t kRoundMax = (std::uint64_t{1} << 62) - 1;
 // use up the numbers. A server that was down for years is still within this distance.
 inline constexpr std::uint64_t kRoundStepMax = std::uint64_t{1} << 40;
 
-// Clients and servers up to version 0.5.0 have these limits instead.
-inline constexpr std::uint64_t kReleasedRoundMax = (std::uint64_t{1} << 31) - 1;
-inline constexpr std::uint64_t kReleasedRoundStep = std::uint64_t{1} << 16;
-
 // The virtual ballot at which a record that is absent "was accepted" as free.
 constexpr Ballot zero_ballot(Epoch epoch) {
   return Ballot{.epoch = static_cast<std::uint32_t>(epoch.value)};

@@ -11,7 +11,7 @@ TokenFloor highest_of(const TokenFloor& a, const TokenFloor& b) {
 
 TokenFloor next_floor(const TokenFloor& lowest, const TokenFloor& target) {
   return {.count = target.count,
-          .round = std::min(target.round, lowest.round + kReleasedRoundStep / 2)};
+          .round = std::min(target.round, lowest.round + kFloorRoundStep / 2)};
 }
 
 TokenFloor floor_for(const State& state) {

@@ -21,9 +21,13 @@ struct TokenFloor {
   [[nodiscard]] bool is_set() const { return round > 0; }
 };
 
-// Every new lock starts at the floor, so the floor may use up only half of the numbers that all
-// versions can store. A lock whose numbers are higher keeps its record.
-inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kReleasedRoundMax / 2};
+// These limit the round of a floor, and how far one step raises it.
+inline constexpr std::uint64_t kFloorRoundLimit = (std::uint64_t{1} << 31) - 1;
+inline constexpr std::uint64_t kFloorRoundStep = std::uint64_t{1} << 16;
+
+// Every new lock starts at the floor, so the floor may use up only half of the numbers. A lock whose
+// numbers are higher keeps its record.
+inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kFloorRoundLimit / 2};
 
 // Returns the higher count and the higher round.
 [[nodiscard]] TokenFloor highest_of(const TokenFloor& a, const TokenFloor& b);

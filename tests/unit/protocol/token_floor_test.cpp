@@ -53,7 +53,7 @@ TEST(TokenFloor, AnOldRecordAcceptsTheRoundsThatTheFloorDemandsElsewhere) {
             Verdict::far);
   EXPECT_EQ(ask(durable, Prepare{.ballot = at(kHigh.round + kRoundStepMax)}, kHigh),
             Verdict::promise);
-  EXPECT_LT(next_floor({}, kHigh).round, kReleasedRoundStep);
+  EXPECT_LT(next_floor({}, kHigh).round, kFloorRoundStep);
 }
 
 TEST(TokenFloor, OnlyAnUnchangedRecordBelowTheFloorMayBeRemoved) {

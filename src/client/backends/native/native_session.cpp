@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "base/fields.hpp"
-#include "client/backends/native/released_rounds.hpp"
 #include "protocol/wire/reply_line.hpp"
 #include "protocol/wire/self_report.hpp"
 #include "protocol/wire/sent_write.hpp"
@@ -21,13 +20,8 @@ namespace {
 
 class NativeSession final : public Conversation {
  public:
-  NativeSession(Write write, std::string server, const Unfinished& before, bool brief,
-                std::uint64_t round_step)
-      : write_(std::move(write)),
-        server_(std::move(server)),
-        brief_(brief),
-        next_(before.last),
-        released_rounds_(std::bind_front(&NativeSession::send_request, this), server_, round_step) {
+  NativeSession(Write write, std::string server, const Unfinished& before, bool brief)
+      : write_(std::move(write)), server_(std::move(server)), brief_(brief), next_(before.last) {
     for (const std::uint32_t id : before.expected) {
       expected_[id] = [](const ServerReply&) {};
     }
@@ -35,11 +29,16 @@ class NativeSession final : public Conversation {
 
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
-    if (released_rounds_.may_be_refused(request)) {
-      released_rounds_.request(where, name, request, std::move(handler));
-    } else {
-      send_request(where, name, request, std::move(handler));
+    const std::uint32_t id = next_number();
+    if (where_ != where) {
+      where_ = where;
+      where_text_ = where_text(where);
     }
+    auto sent = format_write(request);
+    set_request_line(line_, id, where_text_, name, request, brief_,
+                     sent ? std::string_view(sent->arguments) : "");
+    requested_.push_back({id, std::move(handler), std::move(sent)});
+    write_(line_);
   }
 
   void change_group(const GroupStep& step, Link::GroupHandler handler) override {
@@ -207,20 +206,6 @@ class NativeSession final : public Conversation {
     Link::ToldHandler handler;
   };
 
-  void send_request(const Where& where, const std::string& name, const Request& request,
-                    Link::ReplyHandler handler) {
-    const std::uint32_t id = next_number();
-    if (where_ != where) {
-      where_ = where;
-      where_text_ = where_text(where);
-    }
-    auto sent = format_write(request);
-    set_request_line(line_, id, where_text_, name, request, brief_,
-                     sent ? std::string_view(sent->arguments) : "");
-    requested_.push_back({id, std::move(handler), std::move(sent)});
-    write_(line_);
-  }
-
   // Returns false unless the line is the usual reply to the oldest request, and that is a write.
   bool on_acceptance(std::string_view line) {
     if (requested_.empty() || !requested_.front().write ||
@@ -387,7 +372,6 @@ class NativeSession final : public Conversation {
   std::string where_text_;
   BootId boot_;  // The latest answer had this boot ID.
   std::uint32_t next_;
-  ReleasedRounds released_rounds_;
   std::uint64_t progress_ = 0;
   bool changes_group_ = false;
   std::deque<Requested> requested_;                       // by request()
@@ -399,10 +383,8 @@ class NativeSession final : public Conversation {
 }  // namespace
 
 std::unique_ptr<Conversation> make_native_session(Conversation::Write write, std::string server,
-                                                  const Unfinished& before, bool brief,
-                                                  std::uint64_t round_step) {
-  return std::make_unique<NativeSession>(std::move(write), std::move(server), before, brief,
-                                         round_step);
+                                                  const Unfinished& before, bool brief) {
+  return std::make_unique<NativeSession>(std::move(write), std::move(server), before, brief);
 }
 
 }  // namespace dexlock

@@ -12,9 +12,10 @@
 namespace dexlock {
 
 // `server`: for messages. `before`: of another process on this connection. `brief` is true if
-// the server takes brief requests. Only the simulator passes another `round_step`.
-[[nodiscard]] std::unique_ptr<Conversation> make_native_session(
-    Conversation::Write write, std::string server, const Unfinished& before = {},
-    bool brief = false, std::uint64_t round_step = kReleasedRoundStep);
+// the server takes brief requests.
+[[nodiscard]] std::unique_ptr<Conversation> make_native_session(Conversation::Write write,
+                                                                std::string server,
+                                                                const Unfinished& before = {},
+                                                                bool brief = false);
 
 }  // namespace dexlock
