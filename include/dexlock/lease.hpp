@@ -54,11 +54,11 @@ struct Waiting {
   std::string name{};                    // of the lock
   std::vector<std::uint64_t> holders{};  // their fencing tokens, as far as is known
   bool queues = false;                   // the lock servers keep a line
-  bool short_queue = false;  // A server has an older version, whose queue ends at 64 waiters.
-  bool reserved = false;     // The lock has a reservation, which `why` describes.
-  bool reserved_for_caller = false;  // The lock has a reservation with this client's key.
-  bool kept_out = false;             // The client has to wait until a reservation ends.
-  bool outage = false;               // Too few lock servers work, even if they are answering.
+  bool short_queue = false;              // This is always false.
+  bool reserved = false;                 // The lock has a reservation, which `why` describes.
+  bool reserved_for_caller = false;      // The lock has a reservation with this client's key.
+  bool kept_out = false;                 // The client has to wait until a reservation ends.
+  bool outage = false;                   // Too few lock servers work, even if they are answering.
 };
 
 struct LeaseOptions {

@@ -39,8 +39,6 @@ struct PrunePlan {
   std::size_t with_state = 0;  // These have a value, done keys, a freeze or similar state.
   std::vector<std::string> examples = {};  // These are the first few names that will be removed.
   std::size_t servers_with_old_copies = 0;
-  // Pruning changes the store format. Afterwards, versions 0.1.0 and 0.2.0 cannot open the stores.
-  bool changes_format = false;
   std::vector<std::string> warnings = {};
   std::size_t unmatched = 0;  // These match none of the patterns, and are not counted above.
   // These job outcomes will be removed with their locks. They are sorted by name.

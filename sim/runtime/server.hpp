@@ -57,8 +57,6 @@ class Server {
   // A hung server keeps its connections, and reads from them when it continues.
   void set_hung(bool is_hung);
   void set_full(bool is_full) { disk_.is_full = is_full; }
-  // From the next connection on, the handshake offers no long queues, like that of version 0.2.0.
-  void act_as_released_version() { is_released_version_ = true; }
   // Without this, an SSH server sends the handshake of a store of plain files.
   void install_program() { has_program_ = true; }
   void reset_connections();
@@ -138,7 +136,6 @@ class Server {
   bool is_lost_ = false;
   bool is_impaired_ = false;
   bool refuses_connections_ = true;
-  bool is_released_version_ = false;
   bool has_program_ = false;
   std::map<ConnectionId, std::shared_ptr<Connection>> connections_;
 

@@ -194,8 +194,7 @@ void Server::inspect(const StoreJob& job, std::vector<OutputLine>& output) {
   });
   // The server removes the ticket of a closed connection again at once.
   const auto* post = asked != nullptr ? std::get_if<Post>(&asked->request) : nullptr;
-  const bool is_dropped =
-      post != nullptr && post->connected && asked->brief && connection == nullptr;
+  const bool is_dropped = post != nullptr && post->connected && connection == nullptr;
   if ((asked != nullptr && !is_dropped) || std::holds_alternative<BriefBeats>(request->line)) {
     observer_.on_reply(request->line, line->parsed());
   }
@@ -234,13 +233,12 @@ void Server::follow_up(ConnectionId id, Said& said) {
 }
 
 std::string Server::adapt_handshake(std::string_view line) const {
-  const bool has_plain_files = kind_ == ServerType::ssh && !has_program_;
-  if (!has_plain_files && !is_released_version_) {
+  if (kind_ != ServerType::ssh || has_program_) {
     return std::string(line);
   }
   Greeting greeting = parse_greeting_line(line).value();
   greeting.queue = false;
-  greeting.format = has_plain_files ? "files" : greeting.format;
+  greeting.format = "files";
   return greeting_line(greeting);
 }
 

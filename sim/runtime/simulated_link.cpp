@@ -32,11 +32,17 @@ class SimulatedLink final : public Link, private Connection::Client {
 
   void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
-    if (session_ && uses_text_) {
+    if (const auto* post = std::get_if<Post>(&request);
+        post != nullptr && post->connected && process_.sim().planted(Plant::ticket_of_one_server)) {
+      // The injected bug needs stale tickets, and only stored tickets survive a server's restart.
+      Post stored = *post;
+      stored.connected = false;
+      this->request(where, name, stored, std::move(handler));
+    } else if (session_ && uses_text_) {
       session_->request(where, name, request, std::move(handler));
     } else if (session_) {
       requests_.emplace_back(++last_id_, std::move(handler));
-      connection_->send({last_id_, KeyRequest{where, name, request, brief_}});
+      connection_->send({last_id_, KeyRequest{where, name, request, /*brief=*/true}});
     }
   }
 
@@ -67,7 +73,7 @@ class SimulatedLink final : public Link, private Connection::Client {
     } else if (session_ && pushes_) {
       unwatch(name, client);
       watches_.push_back({++last_id_, name, client, std::move(handler)});
-      connection_->send({last_id_, Watch{where, name, client, brief_}});
+      connection_->send({last_id_, Watch{where, name, client, /*brief=*/true}});
     }
   }
 
@@ -126,10 +132,8 @@ class SimulatedLink final : public Link, private Connection::Client {
     }
     const auto greeting = parse_greeting_line(line);
     INVARIANT(greeting.has_value());
-    brief_ = greeting->queue;
     session_ = make_native_session(
-        [connection = connection_](const std::string& text) { connection->write(text); }, address_,
-        {}, brief_);
+        [connection = connection_](const std::string& text) { connection->write(text); }, address_);
     handlers_.on_greeting(ssh_handshake(*greeting));
   }
 
@@ -159,7 +163,6 @@ class SimulatedLink final : public Link, private Connection::Client {
   std::string address_;
   bool pushes_;
   bool uses_text_;
-  bool brief_ = false;
   Handlers handlers_;
   std::shared_ptr<Connection> connection_;
   std::shared_ptr<Conversation> session_;

@@ -40,11 +40,6 @@ void World::add_servers() {
     if (happens(sim_.random, 500'000)) {
       members_.back()->install_program();
     }
-    // The injected bug needs the stale tickets that only a released server keeps over a restart.
-    if (sim_.planted(Plant::ticket_of_one_server) ||
-        (sim_.plant == Plant::none && happens(sim_.random, 100'000))) {
-      members_.back()->act_as_released_version();
-    }
   }
   sim_.form_group(members_);
 }

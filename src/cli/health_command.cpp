@@ -72,9 +72,6 @@ int health_command(std::span<const std::string> words) {
              "; check that the server is running and was started with --metrics");
     return static_cast<int>(ExitStatus::not_held);
   }
-  if (live && reply.ends_with("here are /health /metrics\n")) {
-    return print("ok\n");  // A released server has no /live page, but it has answered.
-  }
   const int printed = print(shown_lines(reply.substr(header + kHeaderEnd.size())));
   return reply.substr(0, header).contains(" 200 ") ? printed
                                                    : static_cast<int>(ExitStatus::not_held);

@@ -46,12 +46,6 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
         servers == 1 ? "server" : "servers",
         options.delete_old_copies ? "" : "  to delete them, pass --old-copies\n");
   }
-  if (plan.changes_format) {
-    text +=
-        "warning: after pruning, dex-lock 0.1.0 and 0.2.0 can no longer open these stores\n"
-        "  upgrade all clients that use plain SSH servers, dir: entries or local locks first\n"
-        "  older clients of dex-lock serve keep working, but the servers cannot be downgraded\n";
-  }
   return text;
 }
 

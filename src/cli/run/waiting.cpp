@@ -21,8 +21,6 @@
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kShortQueueMax = 64;  // See Waiting::short_queue.
-
 using LeaseResult = Result<std::unique_ptr<Lease>>;
 
 // No descriptor, no thread, no memory left.
@@ -63,17 +61,11 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   options.lease.on_wait = display.listener();
   if (options.job.waiting_max && !options.quiet) {
     options.lease.on_wait = [told = std::move(options.lease.on_wait),
-                             limit = *options.job.waiting_max,
                              warned = false](const Waiting& waiting) mutable {
       if (!waiting.queues && !std::exchange(warned, true)) {
         complain_at_once(
             "--waiting-max has no effect because SSH servers do not keep a queue unless dex-lock "
             "is installed on them");
-      }
-      if (waiting.short_queue && limit > kShortQueueMax && !std::exchange(warned, true)) {
-        complain_at_once(
-            "--waiting-max above 64 may have no effect because a lock server runs dex-lock 0.2.0 "
-            "or older, which queues only 64 waiters; upgrade the lock servers");
       }
       told(waiting);
     };

@@ -91,7 +91,7 @@ std::optional<Group> pending_successor(BlockingQueries& present) {
   return pending;
 }
 
-// A server of version 0.1.0 refuses to read the successor record. It would lose its vote.
+// A server that cannot read the successor record would lose its vote.
 Result<void> check_all_support_epochs(BlockingQueries& members) {
   std::string failures;
   for (const std::size_t server : members.voters()) {
@@ -105,9 +105,8 @@ Result<void> check_all_support_epochs(BlockingQueries& members) {
   members.settle();
   return failures.empty()
              ? Result<void>()
-             : fail(Errc::no_quorum,
-                    "every lock server must take part in raising the tokens" + failures +
-                        " | check that these servers work and run dex-lock 0.2.0 or later");
+             : fail(Errc::no_quorum, "every lock server must take part in raising the tokens" +
+                                         failures + " | check that these servers work");
 }
 
 // Returns true if one of the servers has entered or begun an epoch since its handshake.

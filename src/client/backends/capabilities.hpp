@@ -58,13 +58,11 @@ struct Capabilities {
   friend bool operator==(const Capabilities&, const Capabilities&) = default;
 };
 
-// These come from the handshake, because one address can lead to different stores and versions.
+// These come from the handshake, because one address can lead to different stores.
 struct StoreTraits {
   bool has_queue = true;
-  bool has_short_queue = false;  // The queue holds only as many waiters as fit into one reply.
   bool enters_epochs_atomically = true;
   bool checks_floor_on_closing = true;
-  bool compacts_by_copying = false;
   // Such a store needs inodes, and is unresponsive while it reads or syncs all locks.
   bool has_file_per_lock = false;
   bool renewals_compete = false;  // All holders of a lock renew by rewriting the same key.

@@ -36,7 +36,6 @@ struct LinkGreeting {
   std::string sync;    // how it makes things durable
   std::string boot;    // "-": it cannot name its boots; heartbeats are synced there
   std::string directory;
-  bool queue = false;  // The server takes brief requests.
   StoreTraits store = {};
 };
 

@@ -239,7 +239,6 @@ void RequestQueue::stop_watches() {
 }
 
 void RequestQueue::on_greeting() {
-  refuses_many_beats_ = false;
   timeouts_in_a_row_ = 0;
   faults_.clear();
 }
@@ -331,7 +330,6 @@ const Fault* RequestQueue::fault_of(const std::string& name) const {
 // After a fault, each lock sends its own heartbeat, whose answer shows what the fault means for it.
 void RequestQueue::on_noted(std::uint64_t id, const Told& told) {
   const auto* fault = std::get_if<Fault>(&told);
-  refuses_many_beats_ |= fault != nullptr && fault->kind == FaultKind::refused;
   if (const auto pending = take_answered(id, fault)) {
     if (fault == nullptr && pending->link_id == state_.link_id) {
       connection_.close_overdue();

@@ -64,7 +64,6 @@ class RequestQueue {
   [[nodiscard]] const RequestWindows& windows() const { return windows_; }
   [[nodiscard]] const ReplyLimits& limits() const { return limits_; }
   [[nodiscard]] bool is_silent() const { return timeouts_in_a_row_ > 0; }
-  [[nodiscard]] bool refuses_many_beats() const { return refuses_many_beats_; }
   // Returns why the server could not do the latest change of this lock, or null.
   [[nodiscard]] const Fault* fault_of(const std::string& name) const;
   [[nodiscard]] SteadyTime denied_at() const { return denied_at_; }
@@ -99,7 +98,6 @@ class RequestQueue {
   std::size_t watch_changes_ = 0;     // These were sent after the latest ordinary request.
   std::uint64_t newest_renewed_ = 0;  // This is the highest ID of an answered renewal.
   std::uint32_t timeouts_in_a_row_ = 0;
-  bool refuses_many_beats_ = false;  // The server has an older version.
 };
 
 }  // namespace dexlock

@@ -88,15 +88,11 @@ bool ServerList::lacks_queue() const {
 }
 
 bool ServerList::lets_waiters_sleep() const {
-  return all_servers(config(), &Capabilities::keeps_waiters) &&
-         std::ranges::all_of(servers_, [](const GroupServer& server) {
-           return !server.state.greeting || server.state.greeting->queue;
-         });
+  return all_servers(config(), &Capabilities::keeps_waiters);
 }
 
 bool ServerList::takes_many_beats() const {
-  return all_servers(config(), &Capabilities::batches_renewals) &&
-         std::ranges::none_of(servers_, &RequestQueue::refuses_many_beats, &GroupServer::requests);
+  return all_servers(config(), &Capabilities::batches_renewals);
 }
 
 void ServerList::expect_lease(const std::string& name, std::chrono::nanoseconds lease) {

@@ -335,7 +335,6 @@ void LockWait::report(Waiting waiting) const {
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, request_.name());
     waiting.answering += view.greeting && !view.down ? 1U : 0U;
-    waiting.short_queue |= view.greeting && view.greeting->store.has_short_queue;
   }
   if (request_.has_driver()) {
     waiting.before = request_.session().rank();

@@ -475,13 +475,12 @@ void append_arguments(std::string& out, const Request& request, bool brief) {
 }
 
 void set_request_line(std::string& line, std::uint32_t id, std::string_view where,
-                      std::string_view key, const Request& request, bool brief,
-                      std::string_view arguments) {
+                      std::string_view key, const Request& request, std::string_view arguments) {
   line.clear();
-  append(line, id, ' ', brief ? kBrief : "", kKeyVerbs[request.index()].verb, ' ', where, ' ', key,
-         ' ', arguments);
+  append(line, id, ' ', kBrief, kKeyVerbs[request.index()].verb, ' ', where, ' ', key, ' ',
+         arguments);
   if (arguments.empty()) {
-    append_arguments(line, request, brief);
+    append_arguments(line, request, /*brief=*/true);
   }
   INVARIANT(line.size() <= kLineBytesMax);
 }

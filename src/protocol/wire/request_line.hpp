@@ -35,7 +35,8 @@
 //   NUMBER brief REQUEST                          a watch or a request about one lock, whose
 //                                                 answers may list only the head of the queue
 //
-// `brief`, `wait` and `long` are only for servers whose greeting has queue=1.
+// Clients always send `brief`, because a 0.8.0 server lists up to 64 tickets without it. `wait` and
+// `long` require it.
 //
 //   NUMBER   1 to 2^31 - 1, chosen by the client       WHERE   group.incarnation.eEPOCH
 //   MEMBERS, ADDRESSES, BEFORE  as in group_text.hpp   RECORDS as in sealed_text.hpp
@@ -178,11 +179,10 @@ struct WireError {
 [[nodiscard]] std::string request_line(const NumberedRequest& request);
 // Appends the fields that follow the lock's name.
 void append_arguments(std::string& out, const Request& request, bool brief);
-// Replaces `line` with the line of a KeyRequest, without copying the request. `arguments` may be
+// Replaces `line` with the line of a brief KeyRequest, without copying the request. `arguments` may be
 // empty, or else comes from append_arguments().
 void set_request_line(std::string& line, std::uint32_t id, std::string_view where,
-                      std::string_view key, const Request& request, bool brief,
-                      std::string_view arguments);
+                      std::string_view key, const Request& request, std::string_view arguments);
 // To load these, in as many lines as hold them, at least one, each with the next `number`. None
 // says that this is all.
 [[nodiscard]] std::vector<std::string> request_lines(const Where& where,

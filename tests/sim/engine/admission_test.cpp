@@ -59,8 +59,9 @@ class ManyPollers : public OverloadTest {};
 
 // These waiters cannot sleep, and their limit keeps them from waiting inside the process.
 TEST_F(ManyPollers, DoNotKeepTheirOwnProcessFromReleasing) {
+  servers = start_group(3, ServerType::ssh);
   for (Server* server : servers) {
-    server->act_as_released_version();
+    server->install_program();
   }
   traffic.per_request = 20ms;
   Process& process = slow_client();

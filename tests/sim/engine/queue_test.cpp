@@ -194,16 +194,6 @@ TEST_F(LongQueue, SleepingWaitersReturnToTheirPlacesAfterAMembershipChange) {
   EXPECT_THAT(serve_all(), IsBetween(0ms, 300ms));
 }
 
-TEST_F(LongQueue, NobodySleepsWhileAnOlderServerHasTheTicketsToo) {
-  servers[0]->act_as_released_version();
-  restart(*servers[0]);
-  advance(1s);
-  add_waiters(62);
-  advance(20s);
-  EXPECT_EQ(servers[1]->queues().size(), 62U);
-  EXPECT_THAT(serve_all(), IsBetween(0ms, 600ms));
-}
-
 TEST_F(LongQueue, PermitsAreGrantedInOrder) {
   EXPECT_TRUE(holder.lease->release(1s));
   options.sharing = {.mode = Sharing::Mode::permits, .permits = 1, .of = 8};
@@ -215,20 +205,6 @@ TEST_F(LongQueue, PermitsAreGrantedInOrder) {
     advance(10ms);
   }
 }
-
-class QueueWithOlderServers : public LongQueue, public testing::WithParamInterface<std::size_t> {};
-
-TEST_P(QueueWithOlderServers, ServesABurstOfOneProcessInOrder) {
-  for (std::size_t older = 0; older < GetParam(); ++older) {
-    servers[older]->act_as_released_version();
-    restart(*servers[older]);
-  }
-  advance(1s);
-  add_waiters(200, &new_client());
-  EXPECT_THAT(serve_all(), IsBetween(0ms, 600ms));
-}
-
-INSTANTIATE_TEST_SUITE_P(Count, QueueWithOlderServers, testing::Values(1U, 2U, 3U));
 
 }  // namespace
 }  // namespace dexlock::sim::queue_test

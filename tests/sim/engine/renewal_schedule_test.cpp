@@ -17,30 +17,20 @@ constexpr auto kPeriod = 200ms;
 
 struct BeatTraffic {
   int single = 0;
-  bool refuses_lists = false;
 };
 
 class BeatCountingLink final : public ForwardingLink {
  public:
-  BeatCountingLink(Runtime& runtime, const LinkFactory& make_inner, Handlers handlers,
-                   BeatTraffic& traffic)
-      : ForwardingLink(make_inner, std::move(handlers)), runtime_(runtime), traffic_(traffic) {}
+  BeatCountingLink(const LinkFactory& make_inner, Handlers handlers, BeatTraffic& traffic)
+      : ForwardingLink(make_inner, std::move(handlers)), traffic_(traffic) {}
 
   void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
     traffic_.single += std::holds_alternative<Heartbeat>(request) ? 1 : 0;
     ForwardingLink::request(where, name, request, std::move(handler));
   }
-  void ask(const Question& question, ToldHandler handler) override {
-    if (traffic_.refuses_lists && std::holds_alternative<BriefBeats>(question)) {
-      runtime_.post([handler] { handler(Fault{FaultKind::refused, "unknown verb"}); });
-    } else {
-      ForwardingLink::ask(question, std::move(handler));
-    }
-  }
 
  private:
-  Runtime& runtime_;
   BeatTraffic& traffic_;
 };
 
@@ -81,7 +71,6 @@ class RenewalScheduleTest : public EngineTest {
         [this](Process& owner, const Config& config, std::size_t server, Link::Handlers handlers,
                const ServerLinkUse&) {
           return std::make_unique<BeatCountingLink>(
-              owner,
               [&](Link::Handlers own) {
                 return make_simulated_link(owner, config.servers[server], std::move(own));
               },
@@ -176,14 +165,6 @@ TEST_F(RenewalScheduleTest, OneOfManyHearsThatItIsBrokenAndMayEndOthers) {
   drive(breaker, "job3").amend(BreakHolder{held_[3].driver->session().token()});
   ASSERT_TRUE(advance_until([&] { return !held_[3].driver; }));
   EXPECT_TRUE(all_are_renewed(2));
-}
-
-TEST_F(RenewalScheduleTest, AServerOfAnEarlierVersionGetsSingleHeartbeats) {
-  beats_.refuses_lists = true;
-  hold(20, 1024);
-  ASSERT_TRUE(advance_until([&] { return !cluster_->servers().takes_many_beats(); }));
-  EXPECT_TRUE(all_are_renewed(2));
-  EXPECT_EQ(std::ranges::count(held_, 0, &Held::refused), 20);
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ TEST(SentWrite, FormatsEachWriteOnce) {
     const auto sent = format_write(request);
     EXPECT_EQ(format_write(request), sent);
     std::string line;
-    set_request_line(line, 7, where_text(where), "lock", request, true, sent->arguments);
+    set_request_line(line, 7, where_text(where), "lock", request, sent->arguments);
     EXPECT_EQ(line, request_line({7, KeyRequest{where, "lock", request, true}}));
   }
   EXPECT_EQ(format_write(Read{}), nullptr);

@@ -99,11 +99,7 @@ Result<LinkGreeting> LocalSession::greet(bool creates) {
 }
 
 Result<LinkGreeting> LocalSession::open_store(bool creates) {
-  LinkGreeting greeting{.format = "lmdb",
-                        .sync = "commit",
-                        .directory = place_.directory,
-                        .queue = true,
-                        .store = {.compacts_by_copying = true}};
+  LinkGreeting greeting{.format = "lmdb", .sync = "commit", .directory = place_.directory};
   if (!creates) {
     TRY_ASSIGN(const bool missing, place_.is_missing());
     if (missing) {

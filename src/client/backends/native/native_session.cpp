@@ -20,8 +20,8 @@ namespace {
 
 class NativeSession final : public Conversation {
  public:
-  NativeSession(Write write, std::string server, const Unfinished& before, bool brief)
-      : write_(std::move(write)), server_(std::move(server)), brief_(brief), next_(before.last) {
+  NativeSession(Write write, std::string server, const Unfinished& before)
+      : write_(std::move(write)), server_(std::move(server)), next_(before.last) {
     for (const std::uint32_t id : before.expected) {
       expected_[id] = [](const ServerReply&) {};
     }
@@ -35,7 +35,7 @@ class NativeSession final : public Conversation {
       where_text_ = where_text(where);
     }
     auto sent = format_write(request);
-    set_request_line(line_, id, where_text_, name, request, brief_,
+    set_request_line(line_, id, where_text_, name, request,
                      sent ? std::string_view(sent->arguments) : "");
     requested_.push_back({id, std::move(handler), std::move(sent)});
     write_(line_);
@@ -72,10 +72,6 @@ class NativeSession final : public Conversation {
         handler(test_write_in(reply));
       });
       return;
-    }
-    if (const auto* holds = std::get_if<ListHolds>(&question);
-        holds != nullptr && holds->with_outcomes) {
-      handler = retrying_without_outcomes(*holds, std::move(handler));
     }
     const std::optional<ClientLine> line = line_of(question);
     send(line.value_or(Ping{}), [this, told = !line, all = std::make_shared<Keys>(),
@@ -123,7 +119,7 @@ class NativeSession final : public Conversation {
     const std::uint32_t id = next_number();
     watched_[{name, client.text}] = id;
     watches_[id] = std::move(handler);
-    write_(request_line({id, Watch{where, name, client, brief_}}));
+    write_(request_line({id, Watch{where, name, client, /*brief=*/true}}));
   }
 
   void unwatch(const std::string& name, const ClientId& client) override {
@@ -253,13 +249,9 @@ class NativeSession final : public Conversation {
   }
 
   // A server makes a test write before it reports its facts, and does not say how long that took.
-  // Versions 0.1 and 0.2 make none, so their free space is the only evidence.
+  // If the facts include no report, the free space is the only evidence.
   [[nodiscard]] Told test_write_in(const ServerReply& reply) const {
     const auto* facts = std::get_if<ServerFacts>(&reply);
-    if (const auto* fault = std::get_if<Fault>(&reply);
-        fault && fault->kind == FaultKind::refused) {
-      return CommitTook{};  // The wire protocol allows an old server to report no facts at all.
-    }
     if (facts == nullptr) {
       return fault_in(reply, "sent a response that does not match the request");
     }
@@ -273,19 +265,6 @@ class NativeSession final : public Conversation {
     // The problem may be a missing vote, and `full` would keep reconfigure from restoring it.
     return problem.empty() ? Told(CommitTook{})
                            : Fault{FaultKind::refused, server_ + ": " + problem};
-  }
-
-  // Servers of versions 0.1 and 0.2 keep no outcomes, and refuse the request for them.
-  Link::ToldHandler retrying_without_outcomes(const ListHolds& asked, Link::ToldHandler handler) {
-    return [this, plain = ListHolds{asked.where, asked.key},
-            handler = std::move(handler)](const Told& told) {
-      const auto* fault = std::get_if<Fault>(&told);
-      if (fault != nullptr && fault->kind == FaultKind::refused) {
-        ask(plain, handler);
-      } else {
-        handler(told);
-      }
-    };
   }
 
   // That this was all is said once everything is stored.
@@ -366,7 +345,6 @@ class NativeSession final : public Conversation {
 
   Write write_;
   std::string server_;
-  bool brief_;
   std::string line_;  // the latest request; its room serves the next one
   std::optional<Where> where_;
   std::string where_text_;
@@ -383,8 +361,8 @@ class NativeSession final : public Conversation {
 }  // namespace
 
 std::unique_ptr<Conversation> make_native_session(Conversation::Write write, std::string server,
-                                                  const Unfinished& before, bool brief) {
-  return std::make_unique<NativeSession>(std::move(write), std::move(server), before, brief);
+                                                  const Unfinished& before) {
+  return std::make_unique<NativeSession>(std::move(write), std::move(server), before);
 }
 
 }  // namespace dexlock

@@ -11,11 +11,9 @@
 
 namespace dexlock {
 
-// `server`: for messages. `before`: of another process on this connection. `brief` is true if
-// the server takes brief requests.
+// `server`: for messages. `before`: of another process on this connection.
 [[nodiscard]] std::unique_ptr<Conversation> make_native_session(Conversation::Write write,
                                                                 std::string server,
-                                                                const Unfinished& before = {},
-                                                                bool brief = false);
+                                                                const Unfinished& before = {});
 
 }  // namespace dexlock

@@ -107,9 +107,12 @@ class SocketLink final : public ConversationLink {
       handlers_.on_down(Error{Errc::bad_config, address_.shown + ": not a dex-lock server"});
       return;
     }
-    conversation_ =
-        make_native_session([this](const std::string& text) { socket_->write_line(text); },
-                            address_.shown, {}, greeting->queue);
+    if (const auto supported = check_server_version(address_.shown, *greeting); !supported) {
+      handlers_.on_down(supported.error());
+      return;
+    }
+    conversation_ = make_native_session(
+        [this](const std::string& text) { socket_->write_line(text); }, address_.shown);
     handlers_.on_greeting(told_greeting(*greeting));
   }
 

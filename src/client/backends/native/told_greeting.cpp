@@ -9,13 +9,20 @@ LinkGreeting told_greeting(const Greeting& greeting) {
                     .format = greeting.format,
                     .sync = greeting.sync,
                     .boot = greeting.boot ? greeting.boot->text : "-",
-                    .directory = greeting.directory,
-                    .queue = greeting.queue,
-                    .store = {.has_short_queue = !greeting.queue, .compacts_by_copying = true}};
+                    .directory = greeting.directory};
   if (greeting.active) {
     told.identity.active = greeting.active->group;
   }
   return told;
+}
+
+Result<void> check_server_version(const std::string& shown, const Greeting& greeting) {
+  if (greeting.format == "files" || greeting.queue) {
+    return {};
+  }
+  return fail(Errc::bad_config, shown +
+                                    ": this server's version of dex-lock is too old for this "
+                                    "client; upgrade the server to 0.8.0 first");
 }
 
 Error told_trouble(const std::string& shown, const GreetingTrouble& trouble) {

@@ -12,6 +12,9 @@ namespace dexlock {
 
 [[nodiscard]] LinkGreeting told_greeting(const Greeting& greeting);
 
+// Fails if the server runs a dex-lock program that does not accept brief requests.
+[[nodiscard]] Result<void> check_server_version(const std::string& shown, const Greeting& greeting);
+
 // `shown`: the server, for messages.
 [[nodiscard]] Error told_trouble(const std::string& shown, const GreetingTrouble& trouble);
 

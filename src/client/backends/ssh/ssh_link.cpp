@@ -459,8 +459,12 @@ class SshLink final : public ConversationLink {
       on_failure(trouble(parsed.error()));
       return;
     }
-    race_->leader().note_greeting();
     const Greeting& greeting = *parsed;
+    if (const auto supported = check_server_version(options_.target.shown, greeting); !supported) {
+      on_failure(supported.error());
+      return;
+    }
+    race_->leader().note_greeting();
     greeting_ = std::move(line);
     has_store_ = !greeting.incarnation.empty();
     const auto write = [this](const std::string& text) { process()->write(text + "\n"); };
@@ -472,8 +476,7 @@ class SshLink final : public ConversationLink {
                                                  .before = std::exchange(before_, {}),
                                                  .looks = options_.looks});
     } else {
-      conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}),
-                                          greeting.queue);
+      conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}));
     }
     if (is_unchecked_ && group != purpose_.group) {
       has_met_other_group_ = true;

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "client/backends/native/told_greeting.hpp"
 #include "protocol/record/record.hpp"
 #include "scratch_directory.hpp"
 #include "server/line_server.hpp"
@@ -61,7 +62,22 @@ class NativeSessionTest : public ::testing::Test {
   Where where_;
 };
 
-// A fault would pass for that of a version which does not know the request.
+TEST(ServerVersion, AProgramWithoutBriefRequestsIsRefusedWithTheUpgradeStep) {
+  const auto check = [](const std::string& format, const std::string& fields) {
+    const std::string line =
+        "dex-lock 1 " + format + " inc=a boot=b sync=file proposed=- active=- " + fields + "dir=/x";
+    return check_server_version("alpha", parse_greeting_line(line).value());
+  };
+  EXPECT_TRUE(check("lmdb", "queue=1 "));
+  EXPECT_TRUE(check("files", ""));
+  const auto refused = check("lmdb", "");
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::bad_config);
+  EXPECT_EQ(refused.error().text,
+            "alpha: this server's version of dex-lock is too old for this client; upgrade the "
+            "server to 0.8.0 first");
+}
+
 TEST_F(NativeSessionTest, AStoreThatFailsNotesNoneOfManyHeartbeats) {
   open({.path = scratch_.path() / "kept", .keeps_lock = true});
   ASSERT_TRUE(change(GroupStep::Kind::enter));
