@@ -205,7 +205,8 @@ void ServerPlants::change_tickets(const std::string& name, std::vector<Ticket>& 
       all.tickets = parse_soft(stored->second.text).value().tickets;
     }
     if (server->kind() == ServerType::native) {
-      server->queues().show(name, all, false);
+      const Request long_read = Read{.long_queue = true};
+      server->queues().show(name, all, &long_read);
     }
     if (sim_.planted(Plant::ticket_of_one_server)) {
       shown.insert(shown.end(), all.tickets.begin(), all.tickets.end());

@@ -60,9 +60,6 @@ std::string LineServer::answer(std::string_view line) {
 std::string LineServer::answer(const NumberedRequest& request) {
   if (const auto* one = std::get_if<KeyRequest>(&request.line)) {
     Reply reply = serve_with_overflow(acceptor_, one->where, one->key, one->request);
-    if (auto* answered = std::get_if<Answer>(&reply); answered != nullptr && !one->brief) {
-      answered->state.queue.reset();  // Older clients cannot read a summary.
-    }
     return std::visit(
                [&](auto& said) {
                  return reply_line({request.id, std::move(said)});
@@ -80,7 +77,7 @@ class LineServer::Batch {
 
   // The arguments must stay valid until the next serve(), which writes the reply to `line`.
   void add(std::uint32_t id, const Where& where, const std::string& key, const Request& request,
-           bool brief, std::string& line, WaitQueues::Instead instead = {}) {
+           std::string& line, WaitQueues::Instead instead = {}) {
     if (auto* fault = std::get_if<Fault>(&instead)) {
       line = reply_line({id, std::move(*fault)}) + '\n';
       return;
@@ -90,7 +87,7 @@ class LineServer::Batch {
     asked_.push_back({where, key,
                       other != nullptr ? replaced_.emplace_back(std::move(*other)) : request,
                       has_queue ? nullptr : &line, id});
-    replies_.push_back({&line, &request, brief});
+    replies_.push_back({&line, &request});
     if (asked_.size() == Storage::kItemsMax) {
       serve();
     }
@@ -102,7 +99,7 @@ class LineServer::Batch {
     std::optional<NamedState> last;
     std::vector<Reply> replies = asked_.empty() ? std::vector<Reply>() : acceptor_.serve(asked_);
     for (std::size_t i = 0; i < replies.size(); ++i) {
-      const auto& [line, request, brief] = replies_[i];
+      const auto& [line, request] = replies_[i];
       if (!line->empty()) {
         continue;
       }
@@ -111,7 +108,7 @@ class LineServer::Batch {
         if (keeps_order && i + 1 == replies.size()) {
           last.emplace(asked_[i].name, answer->state);
         }
-        queues_->show(asked_[i].name, answer->state, brief, request);
+        queues_->show(asked_[i].name, answer->state, request);
       }
       *line = std::visit(
                   [&](auto& said) {
@@ -130,7 +127,6 @@ class LineServer::Batch {
   struct Wanted {
     std::string* line;
     const Request* request;
-    bool brief;
   };
 
   EmbeddedAcceptor& acceptor_;
@@ -156,11 +152,11 @@ std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> req
       load(requests.subspan(at, loads), std::span(lines).subspan(at, loads));
       at += loads - 1;
     } else if (const auto* one = std::get_if<KeyRequest>(&line)) {
-      batch.add(id, one->where, one->key, one->request, one->brief, lines[at],
+      batch.add(id, one->where, one->key, one->request, lines[at],
                 here && *here == one->where ? queues_->apply(from[at], *one, now)
                                             : WaitQueues::Instead());
     } else if (const auto* watched = std::get_if<Watch>(&line)) {
-      batch.add(id, watched->where, watched->key, kLook, watched->brief, lines[at]);
+      batch.add(id, watched->where, watched->key, kLook, lines[at]);
     } else {
       lines[at] = answer_other(requests[at]);
     }

@@ -1,7 +1,6 @@
 #include "server/store_turns.hpp"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -203,13 +202,11 @@ void StoreTurns::tell_watchers(Done& done) {
 }
 
 void StoreTurns::notify(Done& done, std::string_view key, const State& stored) {
-  std::array<std::string, 2> lines;  // These are the long and the brief one, without their numbers.
+  std::string line;  // This is the notification without its number.
   for (const Watches::Id& id : watches_.concerned(key, stored, queues_)) {
-    const bool brief = watches_.is_brief(id);
-    std::string& line = lines.at(brief ? 1 : 0);
     if (line.empty()) {
       Answer answer{Verdict::state, stored};
-      queues_.show(key, answer.state, brief);
+      queues_.show(key, answer.state);
       line = reply_line({std::numeric_limits<std::uint32_t>::max(), std::move(answer)});
       line.erase(0, line.find(' '));
     }

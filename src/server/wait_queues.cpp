@@ -92,7 +92,7 @@ void WaitQueues::heard(std::uint64_t connection, Nanoseconds now) {
 WaitQueues::Instead WaitQueues::apply(std::uint64_t connection, const KeyRequest& asked,
                                       Nanoseconds now) {
   const auto* post = std::get_if<Post>(&asked.request);
-  if (post != nullptr && post->connected && !post->remove && asked.brief) {
+  if (post != nullptr && post->connected && !post->remove) {
     auto refused = put(connection, asked.key, post->ticket, now);
     skip_silent(asked.key, now);
     return refused ? Instead(std::move(*refused)) : Instead(Request(Read{}));
@@ -191,8 +191,7 @@ void WaitQueues::clear() {
   changed_.clear();
 }
 
-void WaitQueues::show(std::string_view name, State& state, bool brief,
-                      const Request* request) const {
+void WaitQueues::show(std::string_view name, State& state, const Request* request) const {
   if (!has(name)) {
     return;
   }
@@ -222,7 +221,7 @@ void WaitQueues::show(std::string_view name, State& state, bool brief,
   const auto timed_ahead = std::ranges::count_if(
       tickets, [&](const Ticket& stored) { return senior(stored, first->ticket); });
   const auto* read = std::get_if<Read>(request);
-  const bool wants_head = brief && (read == nullptr || !read->long_queue);
+  const bool wants_head = read == nullptr || !read->long_queue;
   const std::size_t most =
       wants_head && std::cmp_less(timed_ahead, kQueueHead) ? kQueueHead : kTicketsPerReplyMax;
   const std::size_t limit = tickets.size() + most;
@@ -236,7 +235,7 @@ void WaitQueues::show(std::string_view name, State& state, bool brief,
       tickets[at].ttl = kTicketOfSleeper;
     }
   }
-  if (brief && summary.length > tickets.size()) {
+  if (summary.length > tickets.size()) {
     state.queue = summary;
   }
 }

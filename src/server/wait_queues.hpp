@@ -42,8 +42,7 @@ class WaitQueues {
   void clear();
 
   // Adds the connected waiters to the state from the store. `request` is what is being answered.
-  void show(std::string_view name, State& state, bool brief,
-            const Request* request = nullptr) const;
+  void show(std::string_view name, State& state, const Request* request = nullptr) const;
   // Returns the locks whose head may have changed since the last call.
   [[nodiscard]] std::set<std::string> take_changed();
 

@@ -38,8 +38,7 @@ bool Watches::add(const Id& id, const Watch& watch) {
     return false;
   }
   ++of_connection_[id.first];
-  watches_.emplace(
-      id, Watcher{.key = watch.key, .client = watch.client, .told = {}, .brief = watch.brief});
+  watches_.emplace(id, Watcher{.key = watch.key, .client = watch.client, .told = {}});
   by_key_[watch.key].awake.insert(id);
   return true;
 }
@@ -94,7 +93,7 @@ std::vector<Watches::Id> Watches::concerned(std::string_view key, const State& s
   OfKey& watchers = of_key->second;
   State head{.tickets = stored.tickets};
   std::ranges::sort(head.tickets, senior);
-  queues.show(key, head, true);
+  queues.show(key, head);
   const Record& record = record_of(stored);
   for (const Ticket& ticket : head.tickets) {
     wake(watchers, ticket.claim.client);

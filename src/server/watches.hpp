@@ -37,7 +37,6 @@ class Watches {
 
   [[nodiscard]] bool watched(std::string_view key) const { return by_key_.contains(key); }
   [[nodiscard]] std::size_t size() const { return watches_.size(); }
-  [[nodiscard]] bool is_brief(const Id& id) const { return watches_.at(id).brief; }
 
   // Returns the watches to notify, given the lock's state in the store and its connected waiters.
   // Each watch is notified of a value once.
@@ -51,7 +50,6 @@ class Watches {
     Ballot told;          // the value that it heard of last
     bool listed = false;  // there as a holder
     bool in_head = false;
-    bool brief = false;
   };
   struct OfKey {
     std::set<Id> awake;

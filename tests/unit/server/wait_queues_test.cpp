@@ -21,8 +21,7 @@ Ticket ticket(std::uint32_t number, std::uint32_t refresh = 1) {
 struct WaitQueuesTest : testing::Test {
   WaitQueues::Instead send(std::uint64_t connection, Request request, const char* name = "a") {
     queues.heard(connection, now);
-    return queues.apply(connection, {.key = name, .request = std::move(request), .brief = true},
-                        now);
+    return queues.apply(connection, {.key = name, .request = std::move(request)}, now);
   }
   void join(std::uint64_t connection, std::uint32_t first, std::uint32_t last) {
     for (std::uint32_t number = first; number <= last; ++number) {
@@ -30,9 +29,9 @@ struct WaitQueuesTest : testing::Test {
           send(connection, Post{.ticket = ticket(number), .connected = true})));
     }
   }
-  State shown(bool brief = true, std::vector<Ticket> stored = {}, const Request& request = Read{}) {
+  State shown(std::vector<Ticket> stored = {}, const Request& request = Read{}) {
     State state{.boot = {"b"}, .tickets = std::move(stored)};
-    queues.show("a", state, brief, &request);
+    queues.show("a", state, &request);
     return state;
   }
 
@@ -43,7 +42,7 @@ struct WaitQueuesTest : testing::Test {
 TEST_F(WaitQueuesTest, ABriefAnswerHasTheHeadAndASummaryOfBothKindsOfTickets) {
   join(1, 101, 200);
   static_cast<void>(send(1, Post{.ticket = ticket(1), .connected = true}, "b"));
-  const State state = shown(true, {ticket(300), ticket(5)}, Post{.ticket = ticket(151)});
+  const State state = shown({ticket(300), ticket(5)}, Post{.ticket = ticket(151)});
   ASSERT_EQ(state.tickets.size(), kQueueHead);
   EXPECT_EQ(state.tickets.front().number, 5U);
   EXPECT_EQ(state.tickets.back().number, 107U);
@@ -55,11 +54,11 @@ TEST_F(WaitQueuesTest, ABriefAnswerHasTheHeadAndASummaryOfBothKindsOfTickets) {
   EXPECT_EQ(std::get<Answer>(parsed.value().reply).state.queue, state.queue);
 }
 
-TEST_F(WaitQueuesTest, OlderClientsSeeALongListWithoutASummaryAndNoExpiringSleepers) {
+TEST_F(WaitQueuesTest, ALongReadListsSleepersThatDoNotExpire) {
   join(1, 1, 100);
-  const State state = shown(false);
+  const State state = shown({}, Read{.long_queue = true});
   ASSERT_EQ(state.tickets.size(), kTicketsPerReplyMax);
-  EXPECT_FALSE(state.queue);
+  EXPECT_EQ(state.queue, (QueueSummary{.length = 100, .last_number = 100}));
   EXPECT_EQ(state.tickets[kQueueHead - 1].ttl, 6s);
   EXPECT_EQ(state.tickets[kQueueHead].ttl, kTicketOfSleeper);
 }
@@ -70,7 +69,7 @@ TEST_F(WaitQueuesTest, AHeadOfTimedTicketsIsListedInFullSoThatTheyExpireTogether
     timed.push_back(ticket(number));
   }
   join(1, 61, 61);
-  EXPECT_EQ(shown(true, timed).tickets.size(), 61U);
+  EXPECT_EQ(shown(timed).tickets.size(), 61U);
 }
 
 TEST_F(WaitQueuesTest, ATicketFollowsItsWaiterToANewConnection) {
