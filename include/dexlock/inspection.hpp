@@ -205,17 +205,4 @@ class DEXLOCK_API Inspector {
   virtual void stop() = 0;
 };
 
-// The old names of these types, for programs that use them.
-using ServerSight = ServerStatus;
-using ServersSight = ServersStatus;
-using HolderSight = HolderStatus;
-using WaiterSight = WaiterStatus;
-using LastHolderSight = LastHolderStatus;
-using LockSight = LockStatus;
-using LocksSight = LocksStatus;
-using OneLockSight = OneLockStatus;
-using HoldSight = HoldStatus;
-using HistorySight = HistoryStatus;
-using OwnHoldSight = OwnHoldStatus;
-
 }  // namespace dexlock

@@ -82,10 +82,6 @@ struct JobDone {
   std::string who;
 };
 
-// The latest 16 done under this lock, the latest first. Errors: as read_value().
-DEXLOCK_API [[nodiscard]] Result<std::vector<JobDone>> jobs_done(
-    const std::string& name, std::chrono::milliseconds limit = std::chrono::seconds(10));
-
 // A lock remembers all finished jobs, but it keeps details only for the latest 16.
 struct JobList {
   std::vector<JobDone> latest;  // The newest job comes first.

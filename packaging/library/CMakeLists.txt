@@ -19,7 +19,7 @@ if(DEXLOCK_FMT STREQUAL fmt::fmt)  # else it is inside
   set(needs_fmt ON)
   list(APPEND links fmt::fmt)
 endif()
-set(abi 2)  # raised when programs would have to be built anew
+set(abi 3)  # raised when programs would have to be built anew
 list(TRANSFORM folders REPLACE "(.+)" "$<TARGET_OBJECTS:dexlock_\\1>" OUTPUT_VARIABLE objects)
 add_library(dexlock ${objects})
 add_library(dexlock::dexlock ALIAS dexlock)

@@ -1,7 +1,6 @@
 #include "cli/change_commands.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -195,20 +194,17 @@ struct Freezing {
   HoldOptions options;
   std::string wait;
   Telling telling;
-  CLI::Option* note_option = nullptr;
   CLI::Option* wait_option = nullptr;
 
   void add_to(CLI::App& app) {
     app.add_option("NAME", options.name, "name of the lock")->required();
-    note_option = app.add_option("--note", options.note, "reason to show to waiting clients")
-                      ->type_name("TEXT");
+    app.add_option("--note", options.note, "reason to show to waiting clients")->type_name("TEXT");
     wait_option = app.add_option("--wait", wait, "wait up to this long for the lock to be free")
                       ->type_name("SECONDS");
     telling.add_to(app);
   }
 
-  // `silent`: about a free lock there is nothing to say. `state`: what the lock is now.
-  int freeze(std::string_view state, bool silent) {
+  int freeze() {
     if (wait_option->count() > 0 &&
         !read_duration(wait, kStopLimits, "--wait", options.wait.emplace())) {
       return static_cast<int>(ExitStatus::usage);
@@ -218,12 +214,12 @@ struct Freezing {
     auto outcome = hold_lock(options, remarks);
     const std::string doubt = outcome && outcome->done ? std::exchange(outcome->reason, "") : "";
     const int status = told(options.name, outcome, remarks, "", "", telling);
-    if (outcome && outcome->done && (!silent || telling.verbose || !outcome->holders.empty())) {
+    if (outcome && outcome->done) {
       complain(fmt::format(
-          "{0} is {1}; {2}; no client can acquire it until you run dex-lock unfreeze {0}",
-          options.name, state, holders_shown(outcome->holders)));
+          "{0} is frozen; {1}; no client can acquire it until you run dex-lock unfreeze {0}",
+          options.name, holders_shown(outcome->holders)));
     }
-    if (!silent && !doubt.empty()) {
+    if (!doubt.empty()) {
       complain(fmt::format("warning: lock {} {}; check its name", options.name, doubt));
     }
     return status;
@@ -270,7 +266,7 @@ int freeze_command(std::span<const std::string> words) {
   Freezing freezing;
   freezing.add_to(app);
   const auto status = parse_words(app, words);
-  return status ? *status : freezing.freeze("frozen", false);
+  return status ? *status : freezing.freeze();
 }
 
 int unfreeze_command(std::span<const std::string> words) {
@@ -301,26 +297,6 @@ int unfreeze_command(std::span<const std::string> words) {
     return told(name, outcome, {}, "", "", telling);
   }
   return unfreeze(name, by_force, "cannot unfreeze the lock: ", telling);
-}
-
-int hold_command(std::span<const std::string> words) {
-  CLI::App app("An older name for dex-lock freeze. With --lift, it works like dex-lock unfreeze.",
-               "dex-lock hold");
-  Freezing freezing;
-  bool lift = false;
-  bool by_force = false;
-  freezing.add_to(app);
-  auto* lift_option = app.add_flag("--lift", lift, "unfreeze the lock")
-                          ->excludes(freezing.note_option)
-                          ->excludes(freezing.wait_option);
-  app.add_flag("--force", by_force, kForce)->needs(lift_option);
-  if (const auto status = parse_words(app, words)) {
-    return *status;
-  }
-  // Scripts may expect silence; a person may believe to have the lock now.
-  return lift ? unfreeze(freezing.options.name, by_force,
-                         "cannot unfreeze the lock: ", freezing.telling)
-              : freezing.freeze("on hold", ::isatty(STDERR_FILENO) == 0);
 }
 
 int handover_command(std::span<const std::string> words) {

@@ -12,7 +12,6 @@ namespace dexlock {
 [[nodiscard]] int break_command(std::span<const std::string> arguments);
 [[nodiscard]] int freeze_command(std::span<const std::string> arguments);
 [[nodiscard]] int unfreeze_command(std::span<const std::string> arguments);
-[[nodiscard]] int hold_command(std::span<const std::string> arguments);  // their old name
 [[nodiscard]] int handover_command(std::span<const std::string> arguments);
 [[nodiscard]] int migrate_command(std::span<const std::string> arguments);
 

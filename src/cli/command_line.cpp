@@ -68,7 +68,6 @@ constexpr std::array kCommands{
     Command{"break", break_command, false, "take a lock away from its holder"},
     Command{"freeze", freeze_command, false, "block a lock for maintenance"},
     Command{"unfreeze", unfreeze_command, false, "make a frozen lock available again"},
-    Command{"hold", hold_command, false, kHidden},
     Command{"handover", handover_command, false, "hand a lock to a waiter"},
     Command{"prune", prune_command, false, "remove unused locks from the lock servers"},
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},

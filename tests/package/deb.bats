@@ -48,7 +48,7 @@ teardown() {
 need_copy() {
   can_copy || skip "no overlay can be mounted here; needs root"
   mkdir -p "$COPIES/changed/srv"
-  cp "$DEBS"/dex-lock_*.deb "$DEBS"/dex-lock-{etcd,kubernetes,postgresql,s3}_*.deb "$DEBS"/libdexlock{2,-dev}_*.deb "$COPIES/changed/srv"
+  cp "$DEBS"/dex-lock_*.deb "$DEBS"/dex-lock-{etcd,kubernetes,postgresql,s3}_*.deb "$DEBS"/libdexlock{3,-dev}_*.deb "$COPIES/changed/srv"
 }
 
 @test "lintian finds no error and no warning" {
@@ -150,7 +150,7 @@ need_copy() {
     mkdir -p /etc/dex-lock && echo dir:/srv/store >/etc/dex-lock/lock_servers
     dpkg --install /srv/*.deb >/dev/null
     env -i PATH=/usr/bin:/bin HOME=/srv dex-lock run nightly true
-    dpkg --purge dex-lock dex-lock-etcd dex-lock-kubernetes dex-lock-postgresql dex-lock-s3 libdexlock-dev libdexlock2 >/dev/null'
+    dpkg --purge dex-lock dex-lock-etcd dex-lock-kubernetes dex-lock-postgresql dex-lock-s3 libdexlock-dev libdexlock3 >/dev/null'
   # What dpkg, ldconfig and man keep of all packages, and what locks were kept in.
   run -0 sh -ec 'cd "$0" && find . -type f | grep -vE \
     "^\./(var/lib/dpkg|var/log|var/cache|var/lib/dex-lock|srv)/|^\./etc/ld\.so\.cache$" || true' \

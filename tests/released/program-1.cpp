@@ -87,7 +87,6 @@ static_assert([] {
 static_assert(count_from(0, Mode::exclusive, Mode::shared, Mode::permits));
 static_assert(count_from(0, dexlock::Grade::ok, dexlock::Grade::warn, dexlock::Grade::fail));
 static_assert(std::is_copy_constructible_v<dexlock::Client>);
-static_assert(std::is_same_v<dexlock::LockSight, dexlock::LockStatus>);
 
 // Programs replace a lease in their own tests. A new pure virtual function would break them.
 struct FakeLease : Lease {
@@ -284,7 +283,7 @@ void jobs() {
   const dexlock::LastJob last = must(dexlock::last_job("a")).value();
   check(last.token == 1 && last.outcome.host == "web1" && !last.last_success);
   check(dexlock::outcome_result(last.outcome) == "failed with exit status 3");
-  check(must(dexlock::jobs_done("a")).at(0).key == "v1");
+  check(must(dexlock::list_jobs("a")).latest.at(0).key == "v1");
   must(dexlock::forget_jobs("a", "v1"));
   check(must(dexlock::list_jobs("a")).latest.empty());
   check(must(dexlock::ask_holder("a", "please", kLimit)).free);
@@ -347,7 +346,7 @@ void inspection() {
   const auto lease = must(Lease::acquire(named("a")));
   const auto inspector = must(
       dexlock::Inspector::open({.patience = kLimit, .live = false, .majority_is_enough = false}));
-  const dexlock::ServersSight servers = inspector->servers();
+  const dexlock::ServersStatus servers = inspector->servers();
   check(servers.has_majority() && servers.voting() == 1 && servers.servers.at(0).reachable);
   const dexlock::LockStatus lock = must(inspector->lock("a")).lock;
   check(lock.is_held() && !lock.is_reserved() && lock.waiter_count() == 0 && lock.last_token == 2);

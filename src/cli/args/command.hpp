@@ -9,8 +9,8 @@
 
 namespace dexlock {
 
-// The summary of a command that help, manual and completion leave out: it has an old name, or is
-// not for people.
+// The summary of a command that help, manual and completion leave out, because only programs
+// run it.
 inline constexpr std::string_view kHidden = "";
 
 struct Command {

@@ -186,11 +186,6 @@ Result<JobList> Client::list_jobs(const std::string& name, const std::string& ke
   return jobs;
 }
 
-Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds limit) {
-  TRY_ASSIGN(auto jobs, list_jobs(name, "", limit));
-  return std::move(jobs.latest);
-}
-
 static Result<ForgottenJobs> reset_jobs_of(const Client& client, const std::string& name,
                                            const std::string& key) {
   TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));

@@ -13,12 +13,12 @@ using namespace std::chrono_literals;
 using testing::HasSubstr;
 using testing::Not;
 
-HolderSight holder(std::uint32_t beat) { return {.token = 1, .timeout = 5s, .heartbeat = beat}; }
+HolderStatus holder(std::uint32_t beat) { return {.token = 1, .timeout = 5s, .heartbeat = beat}; }
 
-PackageViews views_of(const HolderSight& sight, const HolderLife& life = {}) {
-  LockSight lock{.name = report_of("web", "a"),
-                 .holders = {sight},
-                 .value = text_of(HostReport{.state = PackageState::running, .token = 7})};
+PackageViews views_of(const HolderStatus& sight, const HolderLife& life = {}) {
+  LockStatus lock{.name = report_of("web", "a"),
+                  .holders = {sight},
+                  .value = text_of(HostReport{.state = PackageState::running, .token = 7})};
   SiteReading site{.locks = {.locks = {lock}}, .packages = package_views({lock})};
   site.jobs = JobStates({lock}, {{lock.name, {{}, {{sight.token, life}}}}}, {});
   note_heartbeats(site);
@@ -42,10 +42,10 @@ TEST(ClusterViewTest, ANewSignOfLifeConfirmsIt) {
 }
 
 TEST(ClusterViewTest, OneOfThisMachineIsConfirmedByItsClock) {
-  HolderSight fresh = holder(10);
+  HolderStatus fresh = holder(10);
   fresh.heartbeat_age = 500ms;
   EXPECT_TRUE(views_of(fresh).at("web").hosts.front().confirmed);
-  HolderSight old = holder(10);
+  HolderStatus old = holder(10);
   old.heartbeat_age = 4s;
   old.unchanged = 3s;
   EXPECT_FALSE(views_of(old).at("web").hosts.front().confirmed);
@@ -54,7 +54,7 @@ TEST(ClusterViewTest, OneOfThisMachineIsConfirmedByItsClock) {
 }
 
 TEST(ClusterViewTest, OneWhoseLeaseIsOverIsNeitherAliveNorConfirmed) {
-  HolderSight lapsed = holder(20);
+  HolderStatus lapsed = holder(20);
   lapsed.lapsed = true;
   const PackageViews views = views_of(lapsed, {.silence = 1s, .has_renewed = true});
   EXPECT_FALSE(views.at("web").hosts.front().alive);
@@ -62,11 +62,11 @@ TEST(ClusterViewTest, OneWhoseLeaseIsOverIsNeitherAliveNorConfirmed) {
   EXPECT_THAT(failover_table(views), HasSubstr("no supervisor"));
 }
 
-LockSight lock_under(std::uint64_t token, bool lapsed = false) {
+LockStatus lock_under(std::uint64_t token, bool lapsed = false) {
   return {.name = lock_of("web"), .holders = {{.token = token, .lapsed = lapsed}}};
 }
 
-LockSight report_from(const std::string& host, const HostReport& report, bool alive) {
+LockStatus report_from(const std::string& host, const HostReport& report, bool alive) {
   return {.name = report_of("web", host),
           .holders = {{.token = 1, .lapsed = !alive}},
           .value = text_of(report)};
@@ -79,17 +79,17 @@ TEST(ClusterViewTest, AHostHasThePackageAsLongAsItsGuardHasTheLock) {
   ASSERT_NE(orphan.active(), nullptr);
   EXPECT_FALSE(orphan.is_stopped());
   EXPECT_THAT(failover_table({{"web", orphan}}), HasSubstr("running, no supervisor"));
-  for (const LockSight& over : {lock_under(7, true), lock_under(9)}) {
+  for (const LockStatus& over : {lock_under(7, true), lock_under(9)}) {
     const PackageView gone = package_views({over, report_from("a", last, false)}).at("web");
     EXPECT_EQ(gone.active(), nullptr);
   }
 }
 
 TEST(ClusterViewTest, IsStoppedOnceNobodyHasItOrItsLock) {
-  const auto view = [](const LockSight& lock, const HostReport& report) {
+  const auto view = [](const LockStatus& lock, const HostReport& report) {
     return package_views({lock, report_from("a", report, true)}).at("web");
   };
-  const LockSight free{.name = lock_of("web")};
+  const LockStatus free{.name = lock_of("web")};
   EXPECT_TRUE(view(free, {}).is_stopped());
   EXPECT_FALSE(view(lock_under(7), {}).is_stopped());
   EXPECT_FALSE(view(free, {.state = PackageState::failed, .token = 7}).is_stopped());

@@ -15,6 +15,7 @@
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/one_shot.hpp"
+#include "dexlock/outcome.hpp"
 #include "dexlock/value.hpp"
 #include "served_place.hpp"
 #include "slow_line.hpp"
@@ -145,7 +146,7 @@ TEST_F(ConnectedCallsTest, SeveralThreadsCanStoreValuesOfOneLease) {
 
 TEST_F(ConnectedCallsTest, ReadOnlyCallsFormNoGroup) {
   static_cast<void>(read_value("job", kPatience));
-  static_cast<void>(jobs_done("job", kPatience));
+  static_cast<void>(last_job("job", kPatience));
   static_cast<void>(list_jobs("job", {}, kPatience));
   static_cast<void>(show_lock({.name = "job"}));
   EXPECT_GE(connections(), 4 * 2);
