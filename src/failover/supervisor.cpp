@@ -46,7 +46,7 @@ using std::chrono::nanoseconds;
 
 constexpr milliseconds kLookShortest{200};  // between two looks at the other hosts
 constexpr milliseconds kLookLongest{2'000};
-// Every guard that this version starts has this variable, which a later supervisor can read.
+// A 0.8.0 supervisor orders the shutdown only if the guard was started with this variable.
 constexpr const char* kNewGuardVariable = "DEXLOCK_RELEASES_STOP_JOBS";
 
 // The packages that this one depends on.
@@ -145,19 +145,9 @@ class Supervisor {
     package_.wish(wish);
   }
 
-  // An older guard releases no stop jobs, so it would wait for held units indefinitely.
   void order_shutdown() {
-    const HeldUnits& held = options_.settings.units.held;
-    if (!held.units.empty() &&
-        std::exchange(checked_guard_, package_.guard_pid()) != package_.guard_pid()) {
-      is_guard_old_ = !was_started_with(checked_guard_, std::string(kNewGuardVariable) + "=1");
-      if (is_guard_old_) {
-        say(options_.settings.name + ": warning: the guard is older than 0.6.0, so a reboot may " +
-            "hang or stop the units out of order; restart " + held.supervisor + " before then");
-      }
-    }
     if (!leave_) {  // During a shutdown, systemd would refuse a new unit.
-      order_.advance(is_guard_old_ ? HeldUnits{} : held);
+      order_.advance(options_.settings.units.held);
     }
   }
 
@@ -441,8 +431,6 @@ class Supervisor {
   CommandCheck commands_{children_};
   ShutdownOrder order_{options_.settings.name, children_};
   std::int64_t state_since_ = std::time(nullptr);
-  pid_t checked_guard_ = 0;
-  bool is_guard_old_ = false;
   bool leave_ = false;
   bool restarts_ = false;  // once the settings have been read
   bool reloads_ = false;

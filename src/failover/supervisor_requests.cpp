@@ -45,7 +45,7 @@ SupervisorAnswer final_supervisor_answer(const Words& words) {
   return {words.front() == "done" ? AnswerKind::done : failure, words.size() > 1 ? words[1] : ""};
 }
 
-SupervisorAnswer signal_old_supervisor(int pid, const std::string& request) {
+SupervisorAnswer signal_supervisor(int pid, const std::string& request) {
   const bool is_sent =
       request == "ping" || ::kill(pid, request == "reload" ? SIGUSR1 : SIGQUIT) == 0;
   return {is_sent ? AnswerKind::unconfirmed : AnswerKind::absent};
@@ -132,7 +132,7 @@ SupervisorAnswer request_of_supervisor(const std::filesystem::path& directory, s
     const int pid = is_listening ? 0 : supervisor_in(directory);
     tries_without_socket = pid > 0 ? tries_without_socket + 1 : 0;
     if (tries_without_socket == kTriesWithoutSocket) {
-      return signal_old_supervisor(pid, request);
+      return signal_supervisor(pid, request);
     }
     ::poll(nullptr, 0, kRequestPauseMs);
   } while (boot_time() < deadline || tries_without_socket > 0);

@@ -2,8 +2,8 @@
 //
 // Each connection to the socket `requests` in the package's directory has one request: "reload",
 // "restart" or "ping". The answer is "done WARNING", "invalid REASON", "refused REASON" or
-// "restarting". After "restarting", the caller pings the new program. Supervisors before 0.7.0 have
-// no socket, and get a signal instead.
+// "restarting". After "restarting", the caller pings the new program. A supervisor that could not
+// create its socket gets a signal instead.
 //
 // Threads: one.
 #pragma once

@@ -135,7 +135,7 @@ int reload_or_restart(const FailoverOptions& options) {
     case Kind::done:
       return static_cast<int>(ExitStatus::ok);
     case Kind::unconfirmed:
-      report_unconfirmed("the supervisor accepts only signals, as versions before 0.7.0 do");
+      report_unconfirmed("the supervisor has no socket and accepts only signals");
       return static_cast<int>(ExitStatus::ok);
     case Kind::invalid:
       return static_cast<int>(ExitStatus::configuration);
