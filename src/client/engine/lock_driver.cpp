@@ -189,11 +189,6 @@ void LockDriver::recall(std::size_t server) {
       session_.recall(grant, server, sighting);
     }
   }
-  for (const auto& [incarnation, sight] : remembered_->earliest) {
-    if (incarnation == greeting->identity.incarnation) {
-      session_.recall(server, sight);
-    }
-  }
 }
 
 // The replies arrived before now, so this observation begins later than it could.
@@ -257,16 +252,12 @@ SeenLock LockDriver::seen() const {
   }
   std::vector<IdText> greeted;
   greeted.reserve(cluster_.size());
-  seen.earliest.reserve(cluster_.size());
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto& greeting = cluster_.servers()[server].state.greeting;
     if (!greeting) {
       continue;
     }
     greeted.emplace_back(greeting->identity.incarnation);
-    if (const auto& sight = session_.earliest_sights()[server]) {
-      seen.earliest.push_back({greeted.back(), *sight});
-    }
     for (const auto& [grant, observer] : session_.observers()) {
       if (const auto& sighting = observer.sightings()[server]) {
         seen.sights.push_back({grant, greeted.back(), *sighting});
@@ -277,7 +268,6 @@ SeenLock LockDriver::seen() const {
     const auto is_silent = [&](const auto& known) {
       return std::ranges::find(greeted, IdText(known.incarnation)) == greeted.end();
     };
-    std::ranges::copy_if(remembered_->earliest, std::back_inserter(seen.earliest), is_silent);
     std::ranges::copy_if(remembered_->sights, std::back_inserter(seen.sights),
                          [&](const auto& sight) {
                            return session_.observers().contains(sight.grant) && is_silent(sight);

@@ -20,7 +20,6 @@ constexpr std::uint64_t kBig = std::numeric_limits<std::int64_t>::max();
 
 constexpr std::size_t kSightParts = 7;
 constexpr std::size_t kTicketParts = 5;
-constexpr std::size_t kEarliestParts = 3;
 
 std::optional<TicketSighting> parse_ticket_sighting(const Fields& p) {
   const auto refresh = parse_number(p[2], kSmallNumberMax);
@@ -63,28 +62,6 @@ std::string seen_text(const SeenLock& seen) {
            since.raw.count(), '\n');
   }
   return out;
-}
-
-std::string earliest_text(const std::vector<SeenLock::Earliest>& earliest) {
-  std::string out;
-  for (const auto& [incarnation, sight] : earliest) {
-    append(out, incarnation, ' ', sight.boot.text, ' ', sight.token.value, '\n');
-  }
-  return out;
-}
-
-std::vector<SeenLock::Earliest> parse_earliest(std::string_view text) {
-  std::vector<SeenLock::Earliest> earliest;
-  const auto lines = split_fields(text, '\n', kSightsMax + 1);
-  for (const std::string_view line : lines.value_or(Fields())) {
-    const auto parts = split_fields(line, ' ', kEarliestParts);
-    const auto token =
-        parts && parts->size() == kEarliestParts ? parse_number(parts->back(), kBig) : std::nullopt;
-    if (token) {
-      earliest.push_back({(*parts)[0], {BootId{(*parts)[1]}, FencingToken{*token}}});
-    }
-  }
-  return earliest;
 }
 
 std::optional<SeenLock> parse_seen(std::string_view text) {
@@ -181,12 +158,8 @@ std::optional<KnownToken> HostMemory::known_token(const std::string& lock_file) 
 }
 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
-  const std::string name = seen_name(lock_file);
-  const auto text = read_state_file(state_dir_ / "seen" / name);
+  const auto text = read_state_file(state_dir_ / "seen" / seen_name(lock_file));
   auto seen = text ? parse_seen(*text) : std::nullopt;
-  if (seen) {
-    seen->earliest = parse_earliest(read_state_file(state_dir_ / "earliest" / name).value_or(""));
-  }
   if (auto token = known_token(lock_file)) {
     if (!seen || seen->group != token->group) {
       seen = SeenLock{.group = token->group};
@@ -197,14 +170,8 @@ std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
 }
 
 void HostMemory::remember_seen(const std::string& lock_file, const SeenLock& seen) const {
-  const std::string name = seen_name(lock_file);
   // Not being able to remember costs time only; a full disk is told where it matters.
-  static_cast<void>(write_state_file(state_dir_ / "seen" / name, seen_text(seen)));
-  // Mostly as before.
-  if (const auto text = earliest_text(seen.earliest);
-      read_state_file(state_dir_ / "earliest" / name) != text) {
-    static_cast<void>(write_state_file(state_dir_ / "earliest" / name, text));
-  }
+  static_cast<void>(write_state_file(state_dir_ / "seen" / seen_name(lock_file), seen_text(seen)));
   tokens_.note(lock_file, seen.token);
 }
 

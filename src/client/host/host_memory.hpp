@@ -31,21 +31,13 @@ struct SeenLock {
   };
   std::vector<Sight> sights;
   std::vector<TicketSighting> tickets;
-  struct Earliest {
-    IdText incarnation;
-    EarliestSight sight;
-  };
-  std::vector<Earliest> earliest;
   KnownToken token{};      // unlike the rest kept over a reboot
   bool first_use = false;  // nobody else has ever had the lock or waits for it; not kept
 };
 
-// Without the token and the earliest sights, which have files of their own: version 0.1.0 reads
-// nothing of a text with more in it.
+// The text omits the token, which has a file of its own.
 [[nodiscard]] std::string seen_text(const SeenLock& seen);
 [[nodiscard]] std::optional<SeenLock> parse_seen(std::string_view text);
-[[nodiscard]] std::string earliest_text(const std::vector<SeenLock::Earliest>& earliest);
-[[nodiscard]] std::vector<SeenLock::Earliest> parse_earliest(std::string_view text);
 
 class HostMemory {
  public:

@@ -10,15 +10,6 @@ constexpr std::chrono::minutes kAllWrittenAgain{1};
 constexpr std::chrono::milliseconds kBusyWrittenAgain{100};
 constexpr std::size_t kLocksMax = 10'000;  // beyond that they are read and written each time
 
-// Without the earliest sight of a server's present boot, a dead heir costs the whole timeout.
-bool adds_a_witness(const SeenLock& seen, const SeenLock& before) {
-  return std::ranges::any_of(seen.earliest, [&](const auto& one) {
-    return std::ranges::none_of(before.earliest, [&](const auto& known) {
-      return known.incarnation == one.incarnation && known.sight.boot == one.sight.boot;
-    });
-  });
-}
-
 }  // namespace
 
 std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory,
@@ -53,8 +44,7 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
     }
     return note_busy(file, seen, now);
   }
-  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain &&
-      !adds_a_witness(seen, at->second.seen)) {
+  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain) {
     at->second.seen = seen;
     if (now - at->second.written < kWrittenAgain) {
       return Due::nothing;
@@ -71,9 +61,9 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
 
 bool SeenLocks::take_write(const std::string& file, const SeenLock& seen, Clock::time_point now) {
   const MutexLock lock(mutex_);
-  if (const auto last = by_waiters_.find(file);
-      last != by_waiters_.end() && now - last->second.at < kWrittenAgain &&
-      seen.round > last->second.seen.round && !adds_a_witness(seen, last->second.seen)) {
+  if (const auto last = by_waiters_.find(file); last != by_waiters_.end() &&
+                                                now - last->second.at < kWrittenAgain &&
+                                                seen.round > last->second.seen.round) {
     return false;
   }
   if (by_waiters_.size() >= kLocksMax) {

@@ -64,7 +64,7 @@ struct ExpiryPass {
   FileQuota observed;
 };
 
-using ExpiryPasses = std::array<ExpiryPass, 4>;
+using ExpiryPasses = std::array<ExpiryPass, 3>;
 
 // The file `expiry` has the schedule, followed by the passes. Each part ends with a checksum.
 constexpr std::uint64_t kScheduleOffset = 0;
@@ -156,9 +156,8 @@ class ExpiryStep {
   bool run(ExpiryPasses& passes) {
     expire_calls();
     const std::size_t most = std::max({advance(passes[0], "seen", &ExpiryStep::expire_seen),
-                                       advance(passes[1], "earliest", &ExpiryStep::expire_earliest),
-                                       advance(passes[2], "owners", &ExpiryStep::expire_owners),
-                                       advance(passes[3], "holders", &ExpiryStep::expire_mark)});
+                                       advance(passes[1], "owners", &ExpiryStep::expire_owners),
+                                       advance(passes[2], "holders", &ExpiryStep::expire_mark)});
     return most >= kEntriesPerStep / 2 || passes[0].began.boot == passes[0].previous_began.boot;
   }
 
@@ -247,20 +246,7 @@ class ExpiryStep {
                  : keeps_idle(pass, *written)) {
       return false;
     }
-    if (!remove_seen_if_unchanged(file, state)) {
-      return false;
-    }
-    ::unlink((state_dir_ / "earliest" / file.filename()).c_str());
-    return true;
-  }
-
-  // This file is rarely rewritten, so the `seen` file shows when the lock was last used.
-  bool expire_earliest(const fs::path& file, ExpiryPass& pass) {
-    if (file.has_extension()) {
-      return remove_leftover(file);
-    }
-    const auto used = host_.written_at(state_dir_ / "seen" / file.filename());
-    return !(used && keeps_idle(pass, *used)) && ::unlink(file.c_str()) == 0;
+    return remove_seen_if_unchanged(file, state);
   }
 
   bool expire_owners(const fs::path& directory, ExpiryPass& pass) {

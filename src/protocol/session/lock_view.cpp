@@ -54,10 +54,9 @@ void LockView::saw(std::size_t server, const State& state, Instant now) {
   }
   const FencingToken newest = make_token(epoch_, record.count);
   auto& earliest = earliest_sights_[server];
-  if (earliest && earliest->boot != state.boot) {
-    earliest.reset();
+  if (!earliest || earliest->boot != state.boot || newest < earliest->token) {
+    earliest = EarliestSight{state.boot, newest};
   }
-  recall(server, EarliestSight{state.boot, newest});
   for (auto at = observers_.begin(); at != observers_.end();) {
     const FencingToken token = at->first.token;
     // The count at ballot zero is the token floor, which says nothing about this grant.
@@ -114,13 +113,6 @@ void LockView::learn_handover_boots() {
 
 void LockView::recall(const GrantId& victim, std::size_t server, const Sighting& sighting) {
   observers_.try_emplace(victim, victim, states_.size()).first->second.recall(server, sighting);
-}
-
-void LockView::recall(std::size_t server, const EarliestSight& sight) {
-  auto& known = earliest_sights_[server];
-  if (!known || (known->boot == sight.boot && sight.token < known->token)) {
-    known = sight;
-  }
 }
 
 // Of one server. Where it is the only one its record may be removed and made anew, with low

@@ -33,16 +33,12 @@ class LockView {
   // From now on, every server's state counts as an observation of this grant.
   void observe(const GrantId& grant) { observers_.try_emplace(grant, grant, states_.size()); }
   void recall(const GrantId& victim, std::size_t server, const Sighting& sighting);
-  void recall(std::size_t server, const EarliestSight& sight);
   // Returns false unless this is the sighting of a renewed reservation.
   bool recall(const TicketSighting& saved) { return reservations_.recall(saved); }
 
   [[nodiscard]] const ReservationWatch& reservations() const { return reservations_; }
   [[nodiscard]] const std::vector<std::optional<State>>& states() const { return states_; }
   [[nodiscard]] const std::map<GrantId, Observer>& observers() const { return observers_; }
-  [[nodiscard]] const std::vector<std::optional<EarliestSight>>& earliest_sights() const {
-    return earliest_sights_;
-  }
   [[nodiscard]] const State* newest() const;   // null: no server has answered
   [[nodiscard]] const Record& record() const;  // the newest; none is as good as a free one
   // Returns true if any server has shown a record in which this client is a holder.

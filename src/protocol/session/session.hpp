@@ -143,9 +143,6 @@ class Session {
   [[nodiscard]] const std::map<GrantId, Observer>& observers() const {
     return contender_.view().observers();
   }
-  [[nodiscard]] const std::vector<std::optional<EarliestSight>>& earliest_sights() const {
-    return contender_.view().earliest_sights();
-  }
   [[nodiscard]] const ReservationWatch& reservation_watch() const {
     return contender_.view().reservations();
   }
@@ -160,9 +157,6 @@ class Session {
   void observe(const GrantId& grant) { contender_.view().observe(grant); }
   void recall(const GrantId& victim, std::size_t server, const Sighting& sighting) {
     contender_.view().recall(victim, server, sighting);
-  }
-  void recall(std::size_t server, const EarliestSight& sight) {
-    contender_.view().recall(server, sight);
   }
   void recall(const TicketSighting& sighting) { contender_.recall(sighting); }
   // Only the expiry of reservations depends on this clock.

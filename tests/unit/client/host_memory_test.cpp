@@ -41,16 +41,6 @@ TEST(SeenLock, IsReadAsWritten) {
   EXPECT_EQ(seen_text(*read), text);
 }
 
-TEST(SeenLock, EarliestSightsAreReadAsWritten) {
-  const auto read = parse_earliest(
-      earliest_text({{"aa", {BootId{"boot"}, FencingToken{1}}}, {"bb", {BootId{"b2"}, {}}}}));
-  ASSERT_EQ(read.size(), 2U);
-  EXPECT_EQ(read[0].incarnation, "aa");
-  EXPECT_EQ(read[0].sight.boot, BootId{"boot"});
-  EXPECT_EQ(read[0].sight.token, FencingToken{1});
-  EXPECT_EQ(read[1].incarnation, "bb");
-}
-
 TEST(SeenLock, ReadsNothingFromATornText) {
   const std::string text = seen_text(two_sights());
   for (std::size_t length = 0; length < text.size(); ++length) {

@@ -45,18 +45,6 @@ TEST(SeenLocks, WritesTheTokenEachSecondAndTheRestEachMinute) {
   EXPECT_EQ(due_at(60'000), SeenLocks::Due::all);
 }
 
-TEST(SeenLocks, WritesAllWhenAServerHasStartedAnew) {
-  SeenLocks locks;
-  const auto due_under = [&](const char* boot) {
-    SeenLock seen = free_lock(1);
-    seen.earliest = {{"server", {BootId{boot}, FencingToken{1}}}};
-    return locks.note("a", seen, {});
-  };
-  EXPECT_EQ(due_under("boot"), SeenLocks::Due::all);
-  EXPECT_EQ(due_under("boot"), SeenLocks::Due::nothing);
-  EXPECT_EQ(due_under("next"), SeenLocks::Due::all);
-}
-
 TEST(SeenLocks, AProgramWithANameForEachOrderLeavesFilesOfTheFirstOnesAndOfThoseThatComeBack) {
   const StorePlace place;
   const std::size_t orders = kFirstUsesMax + 10;

@@ -61,7 +61,6 @@ class StateExpiryTest : public ::testing::Test {
     pass(1s);
     const std::string lock = "n" + std::to_string(++names);
     put("seen/" + lock, is_busy ? observation() : seen_text({.group = "g"}));
-    put("earliest/" + lock, "");
     put_owner(lock, "pid-script");
   }
 
@@ -93,13 +92,12 @@ class StateExpiryTest : public ::testing::Test {
 TEST_F(StateExpiryTest, BoundsTheFilesOfFreeLocksAndKeepsTheNewest) {
   for (int round = 0; round < 30; ++round) {
     use_names(10);
-    for (const char* directory : {"seen", "earliest", "owners"}) {
+    for (const char* directory : {"seen", "owners"}) {
       EXPECT_LE(count(directory), 2 * kLimits.idle + 16) << directory;
     }
   }
   for (int name = names - 10; name <= names; ++name) {
     EXPECT_TRUE(has("seen/n" + std::to_string(name)));
-    EXPECT_TRUE(has("earliest/n" + std::to_string(name)));
     EXPECT_TRUE(has("owners/n" + std::to_string(name) + "/pid-script"));
   }
 }
@@ -108,7 +106,6 @@ TEST_F(StateExpiryTest, BoundsTheObservationsOfBusyLocks) {
   use_names(300, true);
   EXPECT_GE(count("seen"), kLimits.observed);
   EXPECT_LE(count("seen"), 2 * kLimits.observed);
-  EXPECT_LE(count("earliest"), 2 * kLimits.idle + 16);
 }
 
 TEST_F(StateExpiryTest, ShrinksAFullDirectoryInSmallSteps) {
@@ -122,7 +119,7 @@ TEST_F(StateExpiryTest, ShrinksAFullDirectoryInSmallSteps) {
     expire_after_write(dir, false, now, kLimits);
     EXPECT_GE(count("seen"), before - 16);
   }
-  for (const char* directory : {"seen", "earliest", "owners"}) {
+  for (const char* directory : {"seen", "owners"}) {
     EXPECT_LE(count(directory), 2 * kLimits.idle + 16) << directory;
   }
 }
@@ -197,7 +194,6 @@ TEST_F(StateExpiryTest, LeavesTheNewDirectoryOfAnOwnerInPlace) {
 TEST_F(StateExpiryTest, RemovesLeftoversAndFilesOfEarlierBootsDespiteADamagedSchedule) {
   put("seen/a.tmp0123", "");
   put("seen/old", observation(), "earlier -");
-  put("earliest/orphan", "");
   put("owners/a/env-a", "", "earlier -");
   put("holders/killed", "");
   put("expiry", std::string(8'000, '\xff'));
@@ -206,7 +202,7 @@ TEST_F(StateExpiryTest, RemovesLeftoversAndFilesOfEarlierBootsDespiteADamagedSch
   EXPECT_TRUE(has("holders/killed"));
   pass(days(31));
   run_steps(1);
-  for (const char* directory : {"seen", "earliest", "owners", "holders"}) {
+  for (const char* directory : {"seen", "owners", "holders"}) {
     EXPECT_EQ(count(directory), 0) << directory;
   }
 }

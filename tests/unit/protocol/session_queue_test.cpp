@@ -227,44 +227,6 @@ TEST_F(SessionQueueTest, ADeadHeirCostsItsClaimOnly) {
   EXPECT_TRUE(cluster.holds(c));
 }
 
-// Somebody comes when the lock has been handed to a waiter that is dead. An earlier process of its
-// host has seen the servers before that.
-struct AfterADeadHeir : SessionQueueTest {
-  std::size_t late = 0;
-
-  void come_late(bool servers_restart) {
-    const auto a = holder("a");
-    const std::vector<std::optional<EarliestSight>> seen = cluster.session(a).earliest_sights();
-    const auto b = waiter("b");
-    cluster.renew(a);
-    cluster.deliver_all(FakeCluster::any());
-    cluster.kill(b);
-    cluster.release(a);
-    cluster.run_for(Nanoseconds(0));
-    late = add("late");
-    for (std::size_t server = 0; server < 3; ++server) {
-      if (servers_restart) {
-        cluster.reboot(server);
-      }
-      cluster.session(late).recall(server, seen[server].value());
-    }
-    cluster.acquire(late);
-    cluster.run_for(kClaim + seconds(2));
-  }
-};
-
-TEST_F(AfterADeadHeir, ALatecomerWaitsForItsClaimOnly) {
-  come_late(false);
-  EXPECT_TRUE(cluster.holds(late));
-}
-
-TEST_F(AfterADeadHeir, ALatecomerWaitsForTheWholeLeaseOfWhatMayHaveBeenForgotten) {
-  come_late(true);
-  EXPECT_FALSE(cluster.holds(late));
-  cluster.run_for(kLease);
-  EXPECT_TRUE(cluster.holds(late));
-}
-
 // Restarted servers show no heartbeat of an heir that has claimed its lock long since.
 TEST_F(SessionQueueTest, AClaimThatAllServersForgotIsWaitedOutInFull) {
   const auto a = holder("a");
