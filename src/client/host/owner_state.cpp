@@ -39,22 +39,7 @@ void OwnerState::remove_stale() const {
 }
 
 std::optional<Saved> OwnerState::load() const {
-  if (const auto text = read_state_file(file_)) {
-    return parse(text);
-  }
-  // A hold continues across an upgrade. If it seems to have begun after it was saved, it is from a
-  // clock that was ahead of this one, and would last too long.
-  const auto saved = parse(read_state_file_without_offsets(file_));
-  const auto written = saved ? file_.host().written_at(file_.path()) : std::nullopt;
-  if (!saved || !written) {
-    return std::nullopt;
-  }
-  constexpr std::chrono::seconds kFileDatePrecision{1};
-  const auto age = fs::file_time_type::clock::now() - *written;
-  return saved->start.boot + age <= now().boot + kFileDatePrecision ? saved : std::nullopt;
-}
-
-std::optional<Saved> OwnerState::parse(const std::optional<std::string>& text) const {
+  const auto text = read_state_file(file_);
   if (text && text->starts_with(whose_) && text->ends_with('\n')) {
     const std::string_view content(*text);
     return parse_saved(content.substr(whose_.size(), content.size() - whose_.size() - 1));

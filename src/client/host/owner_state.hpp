@@ -66,7 +66,6 @@ class OwnerState {
 
  private:
   [[nodiscard]] OwnerNote note(const char* suffix) const;
-  [[nodiscard]] std::optional<Saved> parse(const std::optional<std::string>& text) const;
 
   StatePath file_;
   std::string whose_;  // stands in the file: a copy under another name is another's

@@ -9,27 +9,16 @@ constexpr std::string_view kEnd = "end\n";
 
 std::string header(const std::string& clocks) { return std::string(kStateFormat) + clocks + '\n'; }
 
-std::optional<std::string> read_state_of_clocks(const StatePath& file, const std::string& clocks) {
+}  // namespace
+
+std::optional<std::string> read_state_file(const StatePath& file) {
   const auto text = file.read(kStateBytesMax);
-  const std::string head = header(clocks);
+  const std::string head = header(file.host().boot_id());
   if (!text || !text->starts_with(head) || !text->ends_with(kEnd) ||
       text->size() < head.size() + kEnd.size()) {
     return std::nullopt;
   }
   return text->substr(head.size(), text->size() - head.size() - kEnd.size());
-}
-
-}  // namespace
-
-std::optional<std::string> read_state_file(const StatePath& file) {
-  return read_state_of_clocks(file, file.host().boot_id());
-}
-
-std::optional<std::string> read_state_file_without_offsets(const StatePath& file) {
-  const std::string& clocks = file.host().boot_id();
-  const auto end = clocks.find(" offsets ");
-  return end == std::string::npos ? std::nullopt
-                                  : read_state_of_clocks(file, clocks.substr(0, end));
 }
 
 std::optional<InspectedState> inspect_state_file(const StatePath& file) {

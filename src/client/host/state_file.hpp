@@ -20,10 +20,6 @@ namespace dexlock {
 // The content, if the file is whole and of this boot and time namespace; else nothing.
 [[nodiscard]] std::optional<std::string> read_state_file(const StatePath& file);
 
-// Versions up to 0.7.0 did not save the offsets of a time namespace. In a namespace with offsets,
-// this returns the content of such a file, which may be from an earlier namespace with this number.
-[[nodiscard]] std::optional<std::string> read_state_file_without_offsets(const StatePath& file);
-
 struct InspectedState {
   std::string content;
   bool is_of_this_boot = false;  // The file may still belong to another time namespace.
