@@ -114,9 +114,6 @@ void consume(std::string_view text) {
   const auto merged = read_and_check({*root, written_config("", "token: " + secret)}, secret);
   INVARIANT(!alone || (merged && merged->server == alone->server &&
                        merged->name_space == alone->name_space && merged->token == alone->token));
-  if (const auto old = find_kube_context({root->literal()}, ""); !old) {
-    check_error(old.error(), secret);
-  }
   check_written_secret(input, secret);
 }
 

@@ -86,26 +86,6 @@ Result<void> check_pod_namespace(const OwnPod& pod, const std::string& ours) {
                   "; write kubernetes://NAMESPACE with the namespace that your other clients use");
 }
 
-Result<void> check_literal_reading(const KubeAddress& address, Kubeconfig kubeconfig,
-                                   const KubeAddress& ours) {
-  for (YamlNode& root : kubeconfig) {
-    root = root.literal();
-  }
-  const auto context = find_kube_context(kubeconfig, address.context);
-  const auto old = context ? pinned_to(address, *context) : std::unexpected(context.error());
-  if (!old || (old->server == ours.server && old->name_space == ours.name_space)) {
-    return {};
-  }
-  return fail(
-      Errc::bad_config,
-      "the kubeconfig " + kubeconfig_names(kubeconfig) +
-          " is ambiguous because of a merge key (<<), a tag, or a repeated key or name | "
-          "it selects the namespace " +
-          ours.name_space + " at " + ours.server + " | dex-lock 0.3.0 reads it as the namespace " +
-          old->name_space + " at " + old->server +
-          " | write each setting once and in full, with the value that your other clients use");
-}
-
 Result<KubeAddress> choose_service_account(const KubeAddress& address, const OwnPod& pod) {
   if (pod.server.empty()) {
     return fail(Errc::bad_config,
@@ -168,7 +148,6 @@ Result<KubeChoice> choose_kube_cluster(const KubeAddress& address) {
     TRY_ASSIGN(choice.pinned, choose_context(address, pod, choice.kubeconfig));
     choice.pinned.kubeconfigs = std::move(files);
   }
-  TRY(check_literal_reading(address, choice.kubeconfig, choice.pinned));
   return choice;
 }
 

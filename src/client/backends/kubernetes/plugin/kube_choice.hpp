@@ -1,6 +1,4 @@
 // Decides which API server and namespace an address means. The result is what kubectl would use.
-// If version 0.3.0 would use other locks, the address is refused, because either choice could give
-// a lock two holders.
 //
 // Threads: any. It reads files and the environment, but contacts no server and runs no program.
 #pragma once

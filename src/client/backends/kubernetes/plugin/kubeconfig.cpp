@@ -48,7 +48,7 @@ Result<YamlNode> named_entry(const Kubeconfig& roots, const std::string& kind,
                              const std::string& name) {
   for (const YamlNode& root : roots) {
     std::vector<YamlNode> entries = root[kind + "s"].items();
-    if (!root.is_literal() && kind != "user") {
+    if (kind != "user") {
       std::ranges::reverse(entries);
     }
     for (const YamlNode& entry : entries) {
@@ -64,7 +64,7 @@ Result<YamlNode> named_entry(const Kubeconfig& roots, const std::string& kind,
 
 // Reading a list or an unexpanded {{template}} as empty would select the default instead.
 Result<std::string> name_setting(const YamlNode& entry, const std::string& key) {
-  if (entry[key].has_children() && !entry.is_literal()) {
+  if (entry[key].has_children()) {
     return fail(Errc::bad_config,
                 entry.file() + ": " + key + " is a list or a mapping; replace it with a name");
   }

@@ -81,12 +81,6 @@ YamlNode YamlNode::numbered(int index) const {
   return other;
 }
 
-YamlNode YamlNode::literal() const {
-  YamlNode other = *this;
-  other.is_literal_ = true;
-  return other;
-}
-
 std::string YamlNode::text() const {
   const yaml_node_t* node = document_->find(index_, YAML_SCALAR_NODE);
   if (node == nullptr) {
@@ -94,11 +88,10 @@ std::string YamlNode::text() const {
   }
   const auto& scalar = node->data.scalar;
   std::string value(scalar.value, scalar.value + scalar.length);
-  if (!is_literal_ && has_yaml_tag(*node, "binary")) {
+  if (has_yaml_tag(*node, "binary")) {
     return from_base64(value).value_or(value);
   }
-  const bool is_null =
-      value == "null" || value == "~" || (!is_literal_ && (value == "Null" || value == "NULL"));
+  const bool is_null = value == "null" || value == "~" || value == "Null" || value == "NULL";
   return is_null && scalar.style == YAML_PLAIN_SCALAR_STYLE ? std::string() : value;
 }
 
@@ -122,9 +115,6 @@ YamlNode YamlNode::operator[](std::string_view key) const {
   const auto own = document_->pairs(index_);
   std::vector<yaml_node_pair_t> candidates(own.begin(), own.end());  // The last one wins.
   std::set<int> merged;                                              // Aliases can form a cycle.
-  if (is_literal_) {
-    std::ranges::reverse(candidates);
-  }
   while (!candidates.empty()) {
     const YamlNode name = numbered(candidates.back().key);
     YamlNode value = numbered(candidates.back().value);
@@ -132,7 +122,7 @@ YamlNode YamlNode::operator[](std::string_view key) const {
     if (name.text() == key) {
       return value;
     }
-    if (!is_literal_ && name.is_merge_key() && merged.insert(value.index_).second) {
+    if (name.is_merge_key() && merged.insert(value.index_).second) {
       // The value is a mapping, or a list of mappings in which the first one wins.
       const auto pairs = document_->pairs(value.index_);
       candidates.insert(candidates.end(), pairs.begin(), pairs.end());

@@ -21,10 +21,6 @@ class YamlNode {
   [[nodiscard]] static Result<YamlNode> parse(const std::filesystem::path& file,
                                               const std::string& text);
 
-  // Returns this node as version 0.3.0 reads it: the first key wins, and << and tags mean nothing.
-  [[nodiscard]] YamlNode literal() const;
-  [[nodiscard]] bool is_literal() const { return is_literal_; }
-
   [[nodiscard]] std::string text() const;
   [[nodiscard]] bool is_true() const;
   [[nodiscard]] bool has_children() const;
@@ -45,7 +41,6 @@ class YamlNode {
 
   std::shared_ptr<Document> document_;
   int index_ = 0;  // The root is 1, and a missing node is 0.
-  bool is_literal_ = false;
 };
 
 }  // namespace dexlock
