@@ -76,6 +76,9 @@ struct DEXLOCK_API HolderStatus {
   // No client has this lease. It blocks the lock until a lease that the store may have forgotten
   // has ended, as after a database failover. `who` names the last known holder.
   bool is_stand_in = false;
+  std::optional<std::chrono::milliseconds> silent_for{};  // This is the age of its last heartbeat.
+  bool has_renewed = false;       // It has sent a heartbeat since this Inspector first saw it.
+  bool is_presumed_dead = false;  // Only wall clocks say that it has lapsed.
 
   // The same in words; empty: it has not lapsed.
   [[nodiscard]] std::string lapse() const;

@@ -117,8 +117,7 @@ int show_whom_to_break(const std::string& name, bool verbose) {
   const LockStatus lock = site.lock(name);
   for (const LockHolder& holder : *holders) {
     const auto seen = std::ranges::find(lock.holders, holder.token, &HolderStatus::token);
-    const std::string silence =
-        seen == lock.holders.end() ? "-" : silence_text(*seen, site.jobs.facts_of(lock));
+    const std::string silence = seen == lock.holders.end() ? "-" : silence_text(*seen);
     complain(fmt::format("{} is held by {}", name, holder_shown(holder, silence)));
     complain(
         fmt::format("make sure that its job has stopped, then run: dex-lock break {} --token {}",

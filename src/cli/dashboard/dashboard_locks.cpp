@@ -42,8 +42,7 @@ PageCell waiters_cell(const LockStatus& lock) {
 void add_used_lock(PageTable& table, const DashboardLook& look, const LockStatus& lock) {
   const std::string closed = closed_state(lock.closed);
   for (const HolderStatus& holder : lock.holders) {
-    const LockFacts& facts = look.jobs.facts_of(lock);
-    const auto silence = facts.life_of(holder).silence;
+    const auto silence = holder.silent_for;
     const std::string state = !look.doubt.empty() ? "unknown" : holder.lapsed ? "lapsed" : "held";
     const bool is_usual = state == "held" && closed.empty() && silence <= holder.timeout;
     table.rows.push_back({{lock.name},
@@ -52,7 +51,7 @@ void add_used_lock(PageTable& table, const DashboardLook& look, const LockStatus
                                                                                       : "busy"},
                           {holder.who},
                           held_since(look, lock, holder.token),
-                          {silence ? silence_text(holder, facts) + " ago" : ""},
+                          {silence ? silence_text(holder) + " ago" : ""},
                           {std::to_string(holder.token)},
                           waiters_cell(lock)});
   }

@@ -45,16 +45,14 @@ std::optional<JobReason> ended_run_reason(const LockStatus& lock, const EndedRun
   return std::nullopt;
 }
 
-JobReason holder_reason(const HolderStatus& holder, const LockFacts& facts) {
+JobReason holder_reason(const HolderStatus& holder) {
   const std::string subject = fmt::format("the run with token {} ({})", holder.token, holder.who);
-  const HolderLife life = facts.life_of(holder);
-  if (life.has_renewed) {
+  if (holder.has_renewed) {
     return {"running", subject + " is still running", "held by " + holder.who};
   }
-  const std::string silence =
-      life.silence > holder.timeout
-          ? ", whose last heartbeat was " + silence_text(holder, facts) + " ago,"
-          : "";
+  const std::string silence = holder.silent_for > holder.timeout
+                                  ? ", whose last heartbeat was " + silence_text(holder) + " ago,"
+                                  : "";
   return {
       "held",
       fmt::format("{}{} holds the lock, and counts as still running until this host has seen no "
@@ -108,13 +106,13 @@ std::string schedule_json(const DueState& state) {
 
 }  // namespace
 
-std::vector<JobReason> job_reasons(const LockStatus& lock, const LockFacts& facts) {
+std::vector<JobReason> job_reasons(const LockStatus& lock, const JobFacts& facts) {
   std::vector<JobReason> reasons;
   if (auto ended = ended_run_reason(lock, latest_ended_run(lock, facts))) {
     reasons.push_back(std::move(*ended));
   }
   if (const HolderStatus* holder = unexpired_holder(lock)) {
-    reasons.push_back(holder_reason(*holder, facts));
+    reasons.push_back(holder_reason(*holder));
   }
   if (!lock.closed.empty()) {
     const bool frozen = is_frozen(lock.closed);

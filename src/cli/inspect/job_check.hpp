@@ -38,7 +38,7 @@ struct JobCheck {
 };
 
 // Returns how the latest run ended, and what blocks the lock. The texts may contain any bytes.
-[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockFacts& facts);
+[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const JobFacts& facts);
 
 // Applies --warnings, which turns an OK with warnings into a WARNING.
 [[nodiscard]] JobCheck with_warning_status(JobCheck check);

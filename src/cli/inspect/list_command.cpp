@@ -42,7 +42,7 @@ std::string table(const std::vector<LockStatus>& locks, const JobStates& jobs) {
     for (const HolderStatus& holder : lock.holders) {
       const std::string lapse = holder.lapsed ? " (" + holder.lapse() + ")" : "";
       row(lock.name, holder.lapsed ? "lapsed" : "held", std::to_string(holder.token),
-          silence_text(holder, jobs.facts_of(lock)), waiting,
+          silence_text(holder), waiting,
           shown_text(holder.who) + lapse + (closed.empty() ? "" : ' ' + closed) +
               std::exchange(snoozed, ""));
     }

@@ -65,15 +65,15 @@ std::string show_holder_fields(const HolderStatus& holder, const LockReport& rep
   std::string text = show_field("Holder", holder.who + sharing_remark(holder.sharing));
   if (holder.lapsed) {
     text += show_field("", holder.lapse());
-    if (report.facts().life_of(holder).is_presumed_dead) {
+    if (holder.is_presumed_dead) {
       text += show_field("", "if it is still running, check the clocks of the hosts");
     }
   } else if (has_stored_outcome(holder, report.status())) {
     text += show_field("", "its command has ended, and --min-hold keeps the lock");
   }
-  if (const auto silence = report.facts().life_of(holder).silence; silence && !holder.lapsed) {
+  if (const auto silence = holder.silent_for; silence && !holder.lapsed) {
     text += show_field("Heartbeat",
-                       silence_text(holder, report.facts()) + " ago" +
+                       silence_text(holder) + " ago" +
                            (silence > holder.timeout ? ", which exceeds the timeout" : ""));
   }
   if (const auto start = start_of_holder(holder, report)) {

@@ -18,7 +18,7 @@ struct LockReport : SiteReading {
   SiteProblems package_problems{};
 
   [[nodiscard]] const LockStatus& status() const { return locks.locks.front(); }
-  [[nodiscard]] const LockFacts& facts() const { return jobs.facts_of(status()); }
+  [[nodiscard]] const JobFacts& facts() const { return jobs.facts_of(status()); }
 };
 
 [[nodiscard]] std::string show_screen(const LockReport& report);

@@ -49,7 +49,7 @@ Result<SiteReading> read_site_once(JobInspector& inspector, const SiteQuery& que
     site.packages = package_views(site.locks.locks, site.locks.servers.problems);
   }
   site.at = wall_time();
-  site.jobs = JobStates(site.locks.locks, inspector.lock_facts(), site.at, query.verdicts);
+  site.jobs = JobStates(site.locks.locks, inspector.jobs(), site.at, query.verdicts);
   note_heartbeats(site);
   return site;
 }
@@ -65,17 +65,16 @@ void note_heartbeats(SiteReading& site) {
   }
   for (const LockStatus& lock : site.locks.locks) {
     for (const HolderStatus& holder : lock.holders) {
-      const HolderLife life = site.jobs.facts_of(lock).life_of(holder);
-      if (!life.has_renewed && (!holder.lapsed || life.is_presumed_dead) &&
+      if (!holder.has_renewed && (!holder.lapsed || holder.is_presumed_dead) &&
           !has_stored_outcome(holder, lock)) {
         site.undecided.insert(lock.name);
       }
       if (const auto found = supervisors.find(lock.name); found != supervisors.end()) {
         HostView& host = *found->second;
-        host.silent = std::max(life.silence, holder.unchanged).value_or(host.silent);
+        host.silent = std::max(holder.silent_for, holder.unchanged).value_or(host.silent);
         host.confirmed =
             host.alive && (holder.heartbeat_age.value_or(kLocalBeatFresh) < kLocalBeatFresh ||
-                           (life.has_renewed && host.silent < kSeenBeatFresh));
+                           (holder.has_renewed && host.silent < kSeenBeatFresh));
       }
     }
   }

@@ -65,11 +65,10 @@ void add_servers(Paper& paper, const ServersStatus& servers, const TopLook& look
   }
 }
 
-void add_lock(Paper& paper, const LockStatus& lock, const LockFacts& facts, std::size_t width,
-              const TopLook& look) {
+void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const TopLook& look) {
   for (const HolderStatus& holder : lock.holders) {
     paper.line(fmt::format("{:<{}}  {:>6}  {:>8}  {:>4}  {}", cut_text(lock.name, width), width,
-                           holder.token, silence_text(holder, facts), lock.waiter_count(),
+                           holder.token, silence_text(holder), lock.waiter_count(),
                            shown_text(holder.who, look.utf8) +
                                (holder.lapsed ? " (" + holder.lapse() + ")" : "")),
                holder.lapsed ? Ink::bad : Ink::plain);
@@ -112,7 +111,7 @@ void add_locks(Paper& paper, const SiteReading& site, const TopLook& look) {
              Ink::bold);
   for (const LockStatus& lock : locks) {
     if (lock.is_held() || lock.is_reserved()) {
-      add_lock(paper, lock, site.jobs.facts_of(lock), width, look);
+      add_lock(paper, lock, width, look);
     }
   }
 }

@@ -54,7 +54,7 @@ std::optional<CarriedDue> first_open_due(const Record& record, WallTime now) {
   return CarriedDue{state->first_open, state->schedule.next_after(state->first_open)};
 }
 
-JobStates::JobStates(const std::vector<LockStatus>& locks, LockFactsByName facts, WallTime now,
+JobStates::JobStates(const std::vector<LockStatus>& locks, JobFactsByName facts, WallTime now,
                      const VerdictOptions& options)
     : facts_(std::move(facts)) {
   for (const LockStatus& lock : locks) {
@@ -64,8 +64,8 @@ JobStates::JobStates(const std::vector<LockStatus>& locks, LockFactsByName facts
   }
 }
 
-const LockFacts& JobStates::facts_of(const LockStatus& lock) const {
-  static const LockFacts kNone;
+const JobFacts& JobStates::facts_of(const LockStatus& lock) const {
+  static const JobFacts kNone;
   const auto found = facts_.find(lock.name);
   return found == facts_.end() ? kNone : found->second;
 }

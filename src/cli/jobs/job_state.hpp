@@ -39,11 +39,11 @@ struct JobState {
 class JobStates {
  public:
   JobStates() = default;
-  JobStates(const std::vector<LockStatus>& locks, LockFactsByName facts, WallTime now,
+  JobStates(const std::vector<LockStatus>& locks, JobFactsByName facts, WallTime now,
             const VerdictOptions& options = {});
 
   [[nodiscard]] const JobState& of(const LockStatus& lock) const;
-  [[nodiscard]] const LockFacts& facts_of(const LockStatus& lock) const;
+  [[nodiscard]] const JobFacts& facts_of(const LockStatus& lock) const;
   [[nodiscard]] EndedRun ended_run(const LockStatus& lock) const {
     return latest_ended_run(lock, facts_of(lock));
   }
@@ -59,7 +59,7 @@ class JobStates {
   [[nodiscard]] int rank(const LockStatus& lock) const;
 
  private:
-  LockFactsByName facts_;
+  JobFactsByName facts_;
   std::map<std::string, JobState> states_;
 };
 

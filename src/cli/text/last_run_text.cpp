@@ -40,8 +40,8 @@ std::string sharing_remark(const Sharing& sharing, const char* before, const cha
   return sharing.mode == Sharing::Mode::exclusive ? "" : before + text + after;
 }
 
-std::string silence_text(const HolderStatus& holder, const LockFacts& facts) {
-  const auto silence = facts.life_of(holder).silence;
+std::string silence_text(const HolderStatus& holder) {
+  const auto silence = holder.silent_for;
   // Only this machine's own clock is more precise than a second.
   return silence && *silence < std::chrono::seconds(1) && silence != holder.heartbeat_age
              ? "<1 s"

@@ -21,6 +21,6 @@ namespace dexlock {
                                          const char* after = ")");
 
 // Returns the age of the holder's last heartbeat, or "-" if it is unknown.
-[[nodiscard]] std::string silence_text(const HolderStatus& holder, const LockFacts& facts);
+[[nodiscard]] std::string silence_text(const HolderStatus& holder);
 
 }  // namespace dexlock

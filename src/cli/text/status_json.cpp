@@ -24,14 +24,14 @@ JsonObject holder_object(std::uint64_t token, const std::string& who, const Shar
   return object;
 }
 
-std::string json_of(const HolderStatus& holder, const LockFacts& facts) {
+std::string json_of(const HolderStatus& holder) {
   return holder_object(holder.token, holder.who, holder.sharing)
       .add("timeout_ms", holder.timeout.count())
       .add("stop_timeout_ms", holder.stop_timeout.count())
       .add("heartbeat", holder.heartbeat)
       .add("heartbeat_age_ms", in_ms(holder.heartbeat_age))
       .add("unchanged_ms", in_ms(holder.unchanged))
-      .add("silent_ms", in_ms(facts.life_of(holder).silence))
+      .add("silent_ms", in_ms(holder.silent_for))
       .add("lapsed", holder.lapsed)
       .text();
 }
@@ -76,7 +76,7 @@ std::string json_of(const LockStatus& lock, const JobStates& jobs, bool is_confi
       .add("held", is_confirmed || lock.is_held() ? std::optional(lock.is_held()) : std::nullopt)
       .add_json("last_token", if_read(std::to_string(lock.last_token)))
       .add_if("closed", lock.closed)
-      .add_json("holders", if_read(json_list(lock.holders, jobs.facts_of(lock))))
+      .add_json("holders", if_read(json_list(lock.holders)))
       .add_json("waiters", if_read(json_list(lock.waiters)));
   if (lock.unlisted_waiters > 0) {
     object.add("unlisted_waiters", lock.unlisted_waiters);

@@ -160,7 +160,7 @@ void HolderWatch::observe(LockStatus& lock, const std::vector<ShownState>& shown
   watched.read_at = now;
 }
 
-void HolderWatch::ask_servers(std::span<LockStatus> locks, const LockFactsByName& facts,
+void HolderWatch::ask_servers(std::span<LockStatus> locks, const JobFactsByName& facts,
                               bool asks_about_all) {
   std::map<const LockStatus*, std::vector<milliseconds>> reports;
   std::size_t others = 0;
@@ -198,22 +198,24 @@ void HolderWatch::ask_servers(std::span<LockStatus> locks, const LockFactsByName
   }
 }
 
-void HolderWatch::judge(std::span<LockStatus> locks, LockFactsByName& facts, bool asks_about_all) {
+void HolderWatch::judge(std::span<LockStatus> locks, const JobFactsByName& facts,
+                        bool asks_about_all) {
   ask_servers(locks, facts, asks_about_all);
   const Nanoseconds now = queries_.runtime().now().boot;
   for (LockStatus& lock : locks) {
     for (HolderStatus& holder : lock.holders) {
       const Pulse& pulse = held_[lock.name].pulses[holder.token];
-      HolderLife& life = facts[lock.name].lives[holder.token] = {
-          .silence = holder.heartbeat_age, .has_renewed = pulse.renewed_after.has_value()};
+      holder.silent_for = holder.heartbeat_age;
+      holder.has_renewed = pulse.renewed_after.has_value();
       if (pulse.silent_since && !has_recent_local_beat(holder)) {
-        life.silence = std::chrono::floor<milliseconds>(now - *pulse.silent_since);
-        life.is_presumed_dead =
-            !holder.lapsed && life.silence >= holder.timeout + holder.stop_timeout + kSilenceMargin;
-        holder.lapsed = holder.lapsed || life.is_presumed_dead;
+        holder.silent_for = std::chrono::floor<milliseconds>(now - *pulse.silent_since);
+        holder.is_presumed_dead =
+            !holder.lapsed &&
+            holder.silent_for >= holder.timeout + holder.stop_timeout + kSilenceMargin;
+        holder.lapsed = holder.lapsed || holder.is_presumed_dead;
       }
       if (holder.lapsed) {
-        holder.unchanged = life.silence = std::max(life.silence, holder.unchanged);
+        holder.unchanged = holder.silent_for = std::max(holder.silent_for, holder.unchanged);
       }
     }
     // No work has begun under such a handover, so the reports must not show a crash.

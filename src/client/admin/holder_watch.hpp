@@ -31,9 +31,9 @@ class HolderWatch {
 
   // Compares the holders with earlier readings, and sets their `unchanged` and `lapsed`.
   void observe(LockStatus& lock, const std::vector<ShownState>& shown);
-  // Completes observe() with the servers' reports, and stores each holder's life in `facts`.
+  // Completes observe() with the servers' reports, and sets each holder's `silent_for`.
   // Without `asks_about_all`, it asks only about scheduled jobs. It omits expired offers.
-  void judge(std::span<LockStatus> locks, LockFactsByName& facts, bool asks_about_all);
+  void judge(std::span<LockStatus> locks, const JobFactsByName& facts, bool asks_about_all);
 
  private:
   // The times are from this host's boot clock.
@@ -50,7 +50,7 @@ class HolderWatch {
   };
 
   void update_sightings(LockStatus& lock, const std::vector<ShownState>& shown, SeenLock& seen);
-  void ask_servers(std::span<LockStatus> locks, const LockFactsByName& facts, bool asks_about_all);
+  void ask_servers(std::span<LockStatus> locks, const JobFactsByName& facts, bool asks_about_all);
 
   BlockingQueries& queries_;
   const HostMemory memory_;

@@ -188,7 +188,7 @@ class ClusterInspector final : public JobInspector {
 
   void stop() override { queries_.stop(); }
 
-  [[nodiscard]] const LockFactsByName& lock_facts() const override { return facts_; }
+  [[nodiscard]] const JobFactsByName& jobs() const override { return facts_; }
 
   [[nodiscard]] StoreFacts store_facts() const override {
     std::size_t rejections = 0;
@@ -319,7 +319,7 @@ class ClusterInspector final : public JobInspector {
     holders_.observe(lock, shown);
     if (JobFacts job = job_facts(newest_shown_record(shown));
         job.schedule || job.has_run_repeatedly) {
-      facts_[name] = {std::move(job)};
+      facts_[name] = std::move(job);
     } else {
       facts_.erase(name);
     }
@@ -330,7 +330,7 @@ class ClusterInspector final : public JobInspector {
   const HostMemory memory_;
   const std::chrono::milliseconds patience_;
   bool uses_server_clocks_ = false;
-  LockFactsByName facts_;
+  JobFactsByName facts_;
   std::size_t denied_listings_ = 0;
   WriteProbe write_probe_;
   BlockingQueries queries_;

@@ -29,7 +29,7 @@ class JobInspector : public Inspector {
       bool limits_grow = false);
 
   // Returns the facts from the latest reading of each lock. locks() drops all earlier readings.
-  [[nodiscard]] virtual const LockFactsByName& lock_facts() const = 0;
+  [[nodiscard]] virtual const JobFactsByName& jobs() const = 0;
 
   // Returns what the connections and the latest call of locks() show about the servers.
   [[nodiscard]] virtual StoreFacts store_facts() const = 0;
@@ -56,9 +56,9 @@ class JobInspector : public Inspector {
   // Sets InspectorOptions::majority_is_enough for later readings.
   virtual void skip_slow_servers(bool skips) = 0;
 
-  [[nodiscard]] LockFacts facts_of(const std::string& name) const {
-    const auto found = lock_facts().find(name);
-    return found == lock_facts().end() ? LockFacts() : found->second;
+  [[nodiscard]] JobFacts facts_of(const std::string& name) const {
+    const auto found = jobs().find(name);
+    return found == jobs().end() ? JobFacts() : found->second;
   }
 };
 

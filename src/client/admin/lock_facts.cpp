@@ -7,11 +7,6 @@
 
 namespace dexlock {
 
-HolderLife LockFacts::life_of(const HolderStatus& holder) const {
-  const auto found = lives.find(holder.token);
-  return found == lives.end() ? HolderLife() : found->second;
-}
-
 RunResult result_of_outcome(const JobOutcome& outcome) {
   return outcome.succeeded ? RunResult::succeeded : RunResult::failed;
 }

@@ -1,5 +1,4 @@
-// What reports need to know about a lock in addition to LockStatus. That type cannot grow, because
-// programs that were linked with an earlier version depend on its size.
+// Interprets a lock's status for the reports, such as how its latest run has ended.
 //
 // Threads: plain values and pure functions.
 #pragma once
@@ -15,20 +14,8 @@
 
 namespace dexlock {
 
-struct HolderLife {
-  std::optional<std::chrono::milliseconds> silence{};  // This is the age of its last heartbeat.
-  bool has_renewed = false;       // It has sent a heartbeat since this process first saw it.
-  bool is_presumed_dead = false;  // Only wall clocks say that it has lapsed.
-};
-
-struct LockFacts : JobFacts {
-  std::map<std::uint64_t, HolderLife> lives{};  // The key is the holder's token.
-
-  [[nodiscard]] HolderLife life_of(const HolderStatus& holder) const;
-};
-
-// A lock that is neither held nor a job has no entry.
-using LockFactsByName = std::map<std::string, LockFacts>;
+// A lock that is not a job has no entry.
+using JobFactsByName = std::map<std::string, JobFacts>;
 
 // The result is `none` while a run continues, and after a release that stored no outcome. A holder
 // has crashed if it stopped renewing its lease, even if it was only cut off from the servers.

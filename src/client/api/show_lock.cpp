@@ -136,7 +136,7 @@ Result<LockDescription> describe_lock(const OneShotOptions& options,
             (shown.lock ? lock_text(*shown.lock)
                         : one_line(without_server_name(shown.trouble, name)) + '\n');
   }
-  const LockFacts facts = inspector->facts_of(options.name);
+  const JobFacts facts = inspector->facts_of(options.name);
   if (const auto& schedule = facts.schedule; schedule && !facts.is_moved) {
     text += "  schedule: " + one_line(schedule->text()) +
             (schedule->grace ? ", grace period " + duration_text(*schedule->grace) : "") + '\n';

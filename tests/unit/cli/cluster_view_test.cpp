@@ -15,12 +15,21 @@ using testing::Not;
 
 HolderStatus holder(std::uint32_t beat) { return {.token = 1, .timeout = 5s, .heartbeat = beat}; }
 
-PackageViews views_of(const HolderStatus& sight, const HolderLife& life = {}) {
+HolderStatus silent(HolderStatus sight, std::chrono::milliseconds time) {
+  sight.silent_for = time;
+  return sight;
+}
+
+HolderStatus renewed(HolderStatus sight) {
+  sight.has_renewed = true;
+  return silent(std::move(sight), 1s);
+}
+
+PackageViews views_of(const HolderStatus& sight) {
   LockStatus lock{.name = report_of("web", "a"),
                   .holders = {sight},
                   .value = text_of(HostReport{.state = PackageState::running, .token = 7})};
   SiteReading site{.locks = {.locks = {lock}}, .packages = package_views({lock})};
-  site.jobs = JobStates({lock}, {{lock.name, {{}, {{sight.token, life}}}}}, {});
   note_heartbeats(site);
   return site.packages;
 }
@@ -34,8 +43,8 @@ TEST(ClusterViewTest, AHostWhoseLeaseGoesOnIsNotConfirmedByThat) {
 }
 
 TEST(ClusterViewTest, ANewSignOfLifeConfirmsIt) {
-  EXPECT_FALSE(views_of(holder(10), {.silence = 1s}).at("web").hosts.front().confirmed);
-  const PackageViews later = views_of(holder(20), {.silence = 1s, .has_renewed = true});
+  EXPECT_FALSE(views_of(silent(holder(10), 1s)).at("web").hosts.front().confirmed);
+  const PackageViews later = views_of(renewed(holder(20)));
   EXPECT_TRUE(later.at("web").hosts.front().confirmed);
   EXPECT_THAT(failover_table(later), Not(HasSubstr("confirmed")));
   EXPECT_THAT(failover_json(later), HasSubstr(R"("confirmed":true)"));
@@ -49,14 +58,13 @@ TEST(ClusterViewTest, OneOfThisMachineIsConfirmedByItsClock) {
   old.heartbeat_age = 4s;
   old.unchanged = 3s;
   EXPECT_FALSE(views_of(old).at("web").hosts.front().confirmed);
-  EXPECT_THAT(failover_table(views_of(old, {.silence = 4s})),
-              HasSubstr("running, not heard for 4 s"));
+  EXPECT_THAT(failover_table(views_of(silent(old, 4s))), HasSubstr("running, not heard for 4 s"));
 }
 
 TEST(ClusterViewTest, OneWhoseLeaseIsOverIsNeitherAliveNorConfirmed) {
   HolderStatus lapsed = holder(20);
   lapsed.lapsed = true;
-  const PackageViews views = views_of(lapsed, {.silence = 1s, .has_renewed = true});
+  const PackageViews views = views_of(renewed(lapsed));
   EXPECT_FALSE(views.at("web").hosts.front().alive);
   EXPECT_FALSE(views.at("web").hosts.front().confirmed);
   EXPECT_THAT(failover_table(views), HasSubstr("no supervisor"));

@@ -205,7 +205,7 @@ TEST(Dashboard, ShowsTheScheduleOfALateJobAndHowItFailed) {
   DashboardLook look;
   look.at = hours(51);
   look.locks.locks = {{.name = "a", .last_token = 1, .last_run = LastJob{1, outcome}}};
-  LockFactsByName facts;
+  JobFactsByName facts;
   facts["a"].schedule = {"@daily", "UTC", DueTime(hours(48)), false, hours(2)};
   look.jobs = JobStates(look.locks.locks, facts, look.at);
   const std::string html = dashboard_html({.look = &look});

@@ -5,9 +5,9 @@
 namespace dexlock::job_reasons_test {
 namespace {
 
-std::string words(const LockStatus& lock, const LockFacts& facts = {}) {
+std::string words(const LockStatus& lock) {
   std::string text;
-  for (const JobReason& reason : job_reasons(lock, facts)) {
+  for (const JobReason& reason : job_reasons(lock, {})) {
     text += (text.empty() ? "" : " ") + reason.word;
   }
   return text;
@@ -26,9 +26,10 @@ TEST(JobReasons, OnlyTheLatestRunThatEndedCounts) {
 }
 
 TEST(JobReasons, AHolderIsOnlyKnownToRunAfterANewHeartbeat) {
-  const LockStatus lock{.holders = {{.token = 1, .heartbeat = 7}}};
+  LockStatus lock{.holders = {{.token = 1, .heartbeat = 7}}};
   EXPECT_EQ(words(lock), "held");
-  EXPECT_EQ(words(lock, {{}, {{1, {.has_renewed = true}}}}), "running");
+  lock.holders[0].has_renewed = true;
+  EXPECT_EQ(words(lock), "running");
 }
 
 TEST(JobReasons, ListsEveryReasonThatApplies) {

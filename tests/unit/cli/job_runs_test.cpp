@@ -60,8 +60,8 @@ TEST(JobRuns, ScheduledAndRepeatedJobsComeBeforeOneOffLocksWithHigherTokens) {
   std::vector<LockStatus> locks(5000, {.name = "files/x", .last_token = 9, .last_run = success});
   locks.push_back({.name = "repeated", .last_token = 3, .last_run = success});
   locks.push_back({.name = "late", .last_token = 1});
-  const LockFactsByName facts{{"repeated", {{.has_run_repeatedly = true}}},
-                              {"late", {{.schedule = StoredSchedule{"@daily", "UTC"}}}}};
+  const JobFactsByName facts{{"repeated", {.has_run_repeatedly = true}},
+                             {"late", {.schedule = StoredSchedule{"@daily", "UTC"}}}};
   const auto jobs = select_jobs(locks, DashboardFilter(""), JobStates(locks, facts, 9 * 24h));
   EXPECT_EQ(jobs.shown[0]->name, "late");
   EXPECT_EQ(jobs.shown[1]->name, "repeated");
