@@ -156,19 +156,6 @@ struct HistoryStatus {
   std::vector<std::string> troubles;  // servers that keep none, or did not answer
 };
 
-// What one owner of one-shot calls on this machine believes of a lock.
-struct OwnHoldStatus {
-  std::string owner;                 // for people
-  std::uint64_t token = 0;           // 0: it holds nothing
-  std::chrono::milliseconds left{};  // of the lease
-  bool unconfirmed = false;          // a grant or a release of its may not have arrived
-};
-
-// Nothing: no program can be the owner. `owner`: instead of the calling program. Errors:
-// bad_argument, bad_config, io.
-DEXLOCK_API [[nodiscard]] Result<std::optional<OwnHoldStatus>> own_hold(
-    const std::string& name, const std::optional<std::string>& owner);
-
 struct InspectorOptions {
   std::chrono::milliseconds patience{10'000};  // for the greeting of each server, and each answer
   // To look again and again: whoever has not greeted within a moment is not waited for, and shown

@@ -110,11 +110,4 @@ DEXLOCK_API [[nodiscard]] Result<AskOutcome> ask_holder(const std::string& name,
                                                         const std::string& message,
                                                         std::chrono::milliseconds limit);
 
-// answer_wanted() and Lease::set_value() for programs that work under a lock which another process
-// holds with `token`. Errors: as forget_jobs(), and lease_lost.
-DEXLOCK_API [[nodiscard]] Result<void> answer_for(const std::string& name, std::uint64_t token,
-                                                  const std::string& text);
-DEXLOCK_API [[nodiscard]] Result<void> store_value_for(const std::string& name, std::uint64_t token,
-                                                       const std::string& text);
-
 }  // namespace dexlock

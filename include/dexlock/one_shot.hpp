@@ -77,26 +77,7 @@ DEXLOCK_API [[nodiscard]] Result<void> release_lock(const OneShotOptions& option
 // bad_config: must be corrected; no_quorum: no majority can be reached now.
 DEXLOCK_API [[nodiscard]] Result<void> init_lock(const OneShotOptions& options, Remarks& remarks);
 
-// Reads the configuration without asking any server; what it warns of, each one line. Errors:
-// bad_config, io.
-DEXLOCK_API [[nodiscard]] Result<std::vector<std::string>> check_configuration();
-
-// Whose programs the locks keep apart, in one line for people: those of this user on this machine,
-// or of all who use the same lock servers. Errors: bad_config, io.
-DEXLOCK_API [[nodiscard]] Result<std::string> lock_scope();
-
-// Returns one line, once, if this host has learned that its list of lock servers is outdated. It
-// asks no server.
-DEXLOCK_API [[nodiscard]] std::optional<std::string> change_of_locks();
-
 // What this owner and each server know of the lock, as text for people.
 DEXLOCK_API [[nodiscard]] Result<std::string> show_lock(const OneShotOptions& options);
-
-// Where this user's state on this machine lies; it belongs to this user alone.
-DEXLOCK_API [[nodiscard]] Result<std::string> own_state_directory();
-
-// On a lock server, before it serves: removes what crashes may have left in the store at `path`
-// (or, if empty, at the configured place) and checks it. store_damaged: says what to do.
-DEXLOCK_API [[nodiscard]] Result<std::string> check_lock_store(const std::string& path);
 
 }  // namespace dexlock

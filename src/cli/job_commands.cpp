@@ -20,6 +20,7 @@
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "client/api/admission.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"

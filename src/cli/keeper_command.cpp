@@ -6,6 +6,7 @@
 #include "cli/args/keeper_use.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/command_support.hpp"
 #include "client/backends/ssh/keeper/keeper.hpp"
 #include "dexlock/one_shot.hpp"
 #include "os/platform/abilities.hpp"

@@ -24,6 +24,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "client/api/async_calls.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/reservation_survey.hpp"
 #include "client/ops/failover_limits.hpp"
 #include "dexlock/exit_status.hpp"

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/api/command_support.hpp"
 #include "client/backends/backend.hpp"
 #include "dexlock/one_shot.hpp"
 #include "failover/agent_metadata.hpp"

@@ -265,7 +265,6 @@ void jobs() {
       .on_keys_dropped = [](std::size_t count) { check(count == 0); },
       .latest = false};
   const auto lease = must(dexlock::acquire_job(named("a"), job));
-  must(dexlock::store_value_for("a", lease->token(), "offset"));
   dexlock::note_job_done(*lease);
   dexlock::note_outcome(*lease, {.exit_status = 3,
                                  .succeeded = false,
@@ -287,7 +286,6 @@ void jobs() {
   must(dexlock::forget_jobs("a", "v1"));
   check(must(dexlock::list_jobs("a")).latest.empty());
   check(must(dexlock::ask_holder("a", "please", kLimit)).free);
-  fails_with(Errc::lease_lost, dexlock::answer_for("a", 1, "soon"));
   fails_with(Errc::lease_lost, dexlock::answer_wanted(*lease, "soon", kLimit));
 
   must(must(dexlock::acquire_job(named("b"), {.replace = true, .order = 42}))->release(kLimit));
@@ -329,12 +327,9 @@ void scripts() {
       .patience = kLimit,
       .reservation_key = ""};
   dexlock::Remarks remarks{.warnings = {}, .notes = {}};
-  check(must(dexlock::check_configuration()).empty() && !dexlock::change_of_locks());
-  check(!must(dexlock::lock_scope()).empty() && !must(dexlock::own_state_directory()).empty());
   must(dexlock::init_lock(options, remarks));
   const dexlock::GetOutcome outcome = must(dexlock::get_lock(options, remarks));
   check(outcome.held && outcome.token == 1 && outcome.left > kLimit);
-  check(must(dexlock::own_hold("a", "script")).value().token == 1);
   check(must(dexlock::show_lock(options)).contains("token 1"));
   check(!must(dexlock::hand_over_lock(options, std::nullopt, remarks)).done);
   must(dexlock::release_lock(options, remarks));

@@ -15,6 +15,7 @@
 #include "cli/text/exit_now.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/interruptible_get_lock.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"

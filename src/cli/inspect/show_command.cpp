@@ -13,6 +13,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/show_lock.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"

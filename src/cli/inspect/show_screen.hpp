@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/inspect/problems.hpp"
+#include "client/api/command_support.hpp"
 
 namespace dexlock {
 

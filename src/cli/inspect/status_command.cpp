@@ -10,6 +10,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
+#include "client/api/command_support.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
 

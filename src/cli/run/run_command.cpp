@@ -28,6 +28,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "cli/text/unexpanded_key.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"

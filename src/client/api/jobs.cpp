@@ -12,6 +12,7 @@
 #include "base/try.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/current_record.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"

@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/command_support.hpp"
 #include "client/api/former_group.hpp"
 #include "client/api/interruptible_get_lock.hpp"
 #include "client/api/parallel_jobs.hpp"

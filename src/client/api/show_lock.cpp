@@ -11,6 +11,7 @@
 #include "base/server_message.hpp"
 #include "base/try.hpp"
 #include "client/admin/job_inspector.hpp"
+#include "client/api/command_support.hpp"
 #include "client/backends/ssh/files_store_check.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
