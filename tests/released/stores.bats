@@ -73,7 +73,7 @@ END
   [ "$(token_of_run nightly)" = 4 ]
   [ "$(token_of_run readers)" = 2 ]
   run -1 get-lock --owner other held
-  dex-lock hold --lift paused
+  dex-lock unfreeze paused
   [ "$(token_of_run paused)" = 1 ]
   lock-server-init "$PLACE/store"
 }
