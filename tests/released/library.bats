@@ -34,6 +34,13 @@ run_configured() {
   within "$PATIENCE" "$INSTALLED/program" configured "$1"
 }
 
+# The clients must print nothing, and must ignore the servers in the environment.
+run_part() {
+  DEXLOCK_SERVERS=dir:$PLACE/inherited run -0 within "$PATIENCE" "$INSTALLED/program" clients "$1"
+  [ -z "$output" ]
+  [ ! -e inherited ]
+}
+
 @test "a program acquires, shares and releases locks" {
   run_configured leases
 }
@@ -71,13 +78,6 @@ run_configured() {
   echo "dir:$PLACE/new/store" >new/lock_servers
   run_configured administration
   [ "$(DEXLOCK_CONF=$PLACE/new dex-lock run a -- printenv DEXLOCK_TOKEN)" -gt 1 ]
-}
-
-# The clients must print nothing, and must ignore the servers in the environment.
-run_part() {
-  DEXLOCK_SERVERS=dir:$PLACE/inherited run -0 within "$PATIENCE" "$INSTALLED/program" clients "$1"
-  [ -z "$output" ]
-  [ ! -e inherited ]
 }
 
 @test "a client refuses options that are empty, contradictory or invalid" {
