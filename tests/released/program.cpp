@@ -1,5 +1,6 @@
-// Uses the documented C++ API as a user's program does. library.bats builds it against the installed
-// library, with warnings as errors. A change that this program needs is an upgrade step for users.
+// Uses the documented C++ API as a user's program does. library.bats builds it against the
+// installed library, with warnings as errors. A change that this program needs is an upgrade step
+// for users.
 //
 // Usage: program configured|clients PART, in an empty directory.
 #include <poll.h>
@@ -412,8 +413,8 @@ void administration() {
 
 }  // namespace configured
 
-// These parts name their servers. Most use the same lock names on two stores, so they fail if a call
-// goes to the wrong one.
+// These parts name their servers. Most use the same lock names on two stores, so they fail if a
+// call goes to the wrong one.
 namespace clients {
 
 std::string store(const std::string& name) {

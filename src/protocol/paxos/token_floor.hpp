@@ -25,8 +25,8 @@ struct TokenFloor {
 inline constexpr std::uint64_t kFloorRoundLimit = (std::uint64_t{1} << 31) - 1;
 inline constexpr std::uint64_t kFloorRoundStep = std::uint64_t{1} << 16;
 
-// Every new lock starts at the floor, so the floor may use up only half of the numbers. A lock whose
-// numbers are higher keeps its record.
+// Every new lock starts at the floor, so the floor may use up only half of the numbers. A lock
+// whose numbers are higher keeps its record.
 inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kFloorRoundLimit / 2};
 
 // Returns the higher count and the higher round.

@@ -179,8 +179,8 @@ struct WireError {
 [[nodiscard]] std::string request_line(const NumberedRequest& request);
 // Appends the fields that follow the lock's name.
 void append_arguments(std::string& out, const Request& request, bool brief);
-// Replaces `line` with the line of a brief KeyRequest, without copying the request. `arguments` may be
-// empty, or else comes from append_arguments().
+// Replaces `line` with the line of a brief KeyRequest, without copying the request. `arguments` may
+// be empty, or else comes from append_arguments().
 void set_request_line(std::string& line, std::uint32_t id, std::string_view where,
                       std::string_view key, const Request& request, std::string_view arguments);
 // To load these, in as many lines as hold them, at least one, each with the next `number`. None
