@@ -221,9 +221,9 @@ builds_with() { # COMPILERS
   machine_with 16000
   builds_with 2
   [[ $output != *memory* ]]
-  machine_with 4000
+  machine_with 2000
   builds_with 1
-  [[ $output == *"Only 4000 MB of memory"* && $output != *swap* ]]
+  [[ $output == *"Only 2000 MB of memory"* && $output != *swap* ]]
   machine_with 500
   builds_with 1
   [[ $output == *"add swap space"* ]]
@@ -237,20 +237,20 @@ builds_with() { # COMPILERS
   provide_file /proc/self/cgroup 0::/user.slice/session
   provide_file /sys/fs/cgroup/user.slice/session/memory.max max
   builds_with 2
-  provide_file /sys/fs/cgroup/user.slice/memory.max $((4000 << 20))
+  provide_file /sys/fs/cgroup/user.slice/memory.max $((2000 << 20))
   provide_file /sys/fs/cgroup/memory.max $((8000 << 20))
   builds_with 1
-  [[ $output == *"Only 4000 MB"* ]]
+  [[ $output == *"Only 2000 MB"* ]]
 }
 
 @test "quickstart finds a container's limit in both versions of control groups" {
   machine_with 16000
   provide_file /proc/self/cgroup 0::/
-  provide_file /sys/fs/cgroup/memory.max $((4000 << 20))
+  provide_file /sys/fs/cgroup/memory.max $((2000 << 20))
   builds_with 1
   provide_file /proc/self/cgroup 5:cpu,cpuacct:/docker/1 4:memory:/docker/1
   provide_file /sys/fs/cgroup/memory/memory.limit_in_bytes 9223372036854771712 # The kernel shows this for no limit.
   builds_with 2
-  provide_file /sys/fs/cgroup/memory/memory.limit_in_bytes $((4000 << 20))
+  provide_file /sys/fs/cgroup/memory/memory.limit_in_bytes $((2000 << 20))
   builds_with 1
 }
