@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "net/child_process.hpp"
+#include "net/line_buffer.hpp"
 
 namespace dexlock {
 namespace {
@@ -115,7 +116,7 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   bool has_written_ = false;
   bool reads_input_ = true;
   bool has_printed_ = false;
-  std::string partial_;  // the beginning of a line
+  LineBuffer lines_{kChildLineMax};
   std::string queued_;
   std::string sending_;  // stays put while an operation reads from it
   std::string error_text_;
@@ -283,24 +284,13 @@ ReadEnd LineProcess::Impl::read_error_text(std::size_t budget) {
 void LineProcess::Impl::take_lines(std::string_view bytes) {
   has_printed_ = true;
   stdin_reader_.reset();
-  while (!bytes.empty() && state_ == State::running) {
-    const std::size_t newline = bytes.find('\n');
-    const std::string_view part = bytes.substr(0, newline);
-    if (partial_.size() + part.size() > kChildLineMax) {
-      end_with(fmt::format("line too long: more than {} bytes without a newline", kChildLineMax));
-      return;
-    }
-    if (newline == std::string_view::npos) {
-      partial_.append(part);
-      return;
-    }
-    bytes.remove_prefix(newline + 1);
-    if (partial_.empty()) {
-      deliver(part);
-    } else {
-      partial_.append(part);
-      deliver(std::exchange(partial_, {}));
-    }
+  lines_.input() += bytes;
+  for (std::optional<std::string_view> line;
+       state_ == State::running && (line = lines_.take_line());) {
+    deliver(*line);
+  }
+  if (lines_.is_too_long()) {
+    end_with(fmt::format("line too long: more than {} bytes without a newline", kChildLineMax));
   }
 }
 
@@ -440,7 +430,7 @@ void LineProcess::Impl::stop() {
 
 std::optional<DetachedProcess> LineProcess::Impl::detach() {
   const bool whole = state_ == State::running && !grace_started_ && !sending_now_ &&
-                     queued_.empty() && partial_.empty() && in_.is_open() && out_.is_open() &&
+                     queued_.empty() && lines_.is_empty() && in_.is_open() && out_.is_open() &&
                      err_.is_open();
   if (!whole) {
     return std::nullopt;
@@ -481,7 +471,6 @@ void LineProcess::Impl::close_streams() {
   err_.close(ignored);
   stdin_reader_.reset();
   grace_.cancel();
-  partial_.clear();
   queued_.clear();
 }
 

@@ -14,6 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <utility>
 
+#include "net/line_buffer.hpp"
 #include "net/socket_stream.hpp"
 #include "net/tcp_connector.hpp"
 #include "os/platform/descriptors.hpp"
@@ -221,7 +222,7 @@ class LineSocket::Impl final : public SocketStream::User {
     }
     connector_.note_answer();
     if (!secure_) {
-      buffer_ += bytes;
+      lines_.input() += bytes;
       tell_lines();
       return;
     }
@@ -238,7 +239,7 @@ class LineSocket::Impl final : public SocketStream::User {
     if (ended_) {
       return;
     }
-    const auto more = secure_->open(buffer_);
+    const auto more = secure_->open(lines_.input());
     if (!more) {
       trouble_ = more.error();
     }
@@ -252,39 +253,23 @@ class LineSocket::Impl final : public SocketStream::User {
       return;
     }
     const auto handlers = handlers_;
-    std::size_t from = 0;
-    while (!ended_ && !held_ && from < buffer_.size()) {
-      const std::size_t at = buffer_.find('\n', from);
-      if (at == std::string::npos) {
-        break;
-      }
-      const std::string_view line = std::string_view(buffer_).substr(from, at - from);
-      from = at + 1;
-      if (line.size() > kSocketLineMax) {
-        end(too_long());
-        return;
-      }
+    for (std::optional<std::string_view> line; !ended_ && !held_ && (line = lines_.take_line());) {
       if (handlers->on_line) {
-        handlers->on_line(line);
+        handlers->on_line(*line);
       }
     }
-    buffer_.erase(0, from);
     if (ended_) {
       return;
     }
     if (held_) {
       stream_->rest();
+    } else if (lines_.is_too_long()) {
+      end(Error{Errc::io, fmt::format("sent a line of more than {} bytes", kSocketLineMax)});
     } else if (read_all_) {
       end(trouble_);
-    } else if (buffer_.size() > kSocketLineMax) {
-      end(too_long());
     } else {
       stream_->read();
     }
-  }
-
-  static Error too_long() {
-    return Error{Errc::io, fmt::format("sent a line of more than {} bytes", kSocketLineMax)};
   }
 
   void send_soon() {
@@ -393,7 +378,7 @@ class LineSocket::Impl final : public SocketStream::User {
   bool ended_ = false;
   bool held_ = false;
   bool flushing_ = false;
-  std::string buffer_;
+  LineBuffer lines_{kSocketLineMax};
   std::string queued_;
   std::string sealed_;  // under TLS: what was queued, as the peer gets it
 };
