@@ -27,7 +27,7 @@ void consume(std::string_view text) {
   if (const auto etag = s3_etag(response)) {
     INVARIANT(!etag->empty() && *etag != "*" && is_one_line(*etag));
   }
-  if (const auto page = parse_s3_page(text, "p/", header)) {
+  if (const auto page = parse_s3_page(std::string(text), "p/", header)) {
     INVARIANT(page->next.empty() || page->next != header);
     for (const std::string& key : page->keys) {
       INVARIANT(key.starts_with(kCasLockPrefix));

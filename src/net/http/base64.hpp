@@ -3,48 +3,40 @@
 // Threads: functions without state.
 #pragma once
 
+#include <openssl/evp.h>
+
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace dexlock {
 
-inline constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-// Padding and white space are ignored.
+// White space is ignored, so the text may be wrapped.
 inline std::optional<std::string> from_base64(std::string_view text) {
-  std::string bytes;
-  std::size_t pending = 0;
-  unsigned bits = 0;
-  for (const char c : text) {
-    if (const std::size_t digit = kBase64Digits.find(c); digit != std::string_view::npos) {
-      pending = (pending << 6U) | digit;
-      bits += 6;
-    } else if (!std::string_view("= \r\n").contains(c)) {
-      return std::nullopt;
-    }
-    if (bits >= 8) {
-      bits -= 8;
-      bytes += static_cast<char>(pending >> bits);
-    }
+  const std::unique_ptr<EVP_ENCODE_CTX, void (*)(EVP_ENCODE_CTX*)> decoder(EVP_ENCODE_CTX_new(),
+                                                                           EVP_ENCODE_CTX_free);
+  std::string bytes(text.size(), '\0');
+  auto* const out = reinterpret_cast<unsigned char*>(bytes.data());
+  int size = 0;
+  int rest = 0;
+  // OpenSSL would take a hyphen for the end of the text.
+  if (!decoder || text.contains('-') ||
+      EVP_DecodeUpdate(decoder.get(), out, &size,
+                       reinterpret_cast<const unsigned char*>(text.data()),
+                       static_cast<int>(text.size())) < 0 ||
+      EVP_DecodeFinal(decoder.get(), out + size, &rest) < 0) {
+    return std::nullopt;
   }
-  return bytes;
+  return bytes.substr(0, static_cast<std::size_t>(size) + static_cast<std::size_t>(rest));
 }
 
 inline std::string to_base64(std::string_view bytes) {
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view group = bytes.substr(at, 3);
-    std::size_t value = 0;
-    for (std::size_t byte = 0; byte < 3; ++byte) {
-      value = (value << 8U) | (byte < group.size() ? static_cast<unsigned char>(group[byte]) : 0U);
-    }
-    for (std::size_t digit = 0; digit < 4; ++digit) {
-      text += digit <= group.size() ? kBase64Digits[(value >> (18 - 6 * digit)) & 63U] : '=';
-    }
-  }
+  std::string text((bytes.size() + 2) / 3 * 4, '\0');
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
+                  reinterpret_cast<const unsigned char*>(bytes.data()),
+                  static_cast<int>(bytes.size()));
   return text;
 }
 

@@ -19,6 +19,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.hpp"
+
 namespace dexlock {
 
 inline std::string variable_or_empty(const char* name) {
@@ -56,13 +58,6 @@ inline std::string trimmed_setting(std::string_view text) {
     }
   }
   return std::string(text);
-}
-
-// Makes a name or a path safe for a one-line message.
-inline std::string shown_setting(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-  return text;
 }
 
 // Parses an RFC 3339 time. The offset may lack its colon, and a time without an offset is in UTC.

@@ -27,16 +27,17 @@ std::optional<std::chrono::seconds> plugin_refresh_delay(const std::string& expi
 }  // namespace
 
 std::string plugin_input(const KubeContext& context) {
-  std::string text = R"({"kind":"ExecCredential","apiVersion":)" +
-                     json_literal(context.exec.api_version) + R"(,"spec":{"interactive":false)";
+  nlohmann::json spec{{"interactive", false}};
   if (context.exec.wants_cluster) {
-    text += R"(,"cluster":{"server":)" + json_literal(context.server) + R"(,"tls-server-name":)" +
-            json_literal(context.server_name) + R"(,"certificate-authority-data":")" +
-            to_base64(context.authority) + '"';
-    text += context.proxy_url.empty() ? "}"
-                                      : R"(,"proxy-url":)" + json_literal(context.proxy_url) + '}';
+    spec["cluster"] = {{"server", context.server},
+                       {"tls-server-name", context.server_name},
+                       {"certificate-authority-data", to_base64(context.authority)}};
+    if (!context.proxy_url.empty()) {
+      spec["cluster"]["proxy-url"] = context.proxy_url;
+    }
   }
-  return text + "}}";
+  return json_text(
+      {{"kind", "ExecCredential"}, {"apiVersion", context.exec.api_version}, {"spec", spec}});
 }
 
 Result<PluginCredentials> parse_plugin_output(const KubeContext& context,
@@ -47,9 +48,9 @@ Result<PluginCredentials> parse_plugin_output(const KubeContext& context,
         hint, [](char c) { return c == '\n' || c == '\t'; }, ' ');
     return fail(
         must_correct(output.error().code) ? Errc::not_permitted : Errc::no_quorum,
-        "cannot get credentials: " + shown_setting(without_url_credentials(output.error().text)) +
+        "cannot get credentials: " + one_line(without_url_credentials(output.error().text)) +
             "; check that kubectl works with " + context.origin() +
-            (hint.empty() ? "" : " | " + shown_setting(hint)));
+            (hint.empty() ? "" : " | " + one_line(hint)));
   }
   const auto root = nlohmann::json::parse(*output, nullptr, false);
   const auto field = [&root](const char* name) { return json_text_at(root, {"status", name}); };
@@ -60,7 +61,7 @@ Result<PluginCredentials> parse_plugin_output(const KubeContext& context,
       .refresh_after = plugin_refresh_delay(field("expirationTimestamp"), now)};
   if (credentials.token.empty() && credentials.certificate.empty()) {
     return fail(Errc::not_permitted,
-                "cannot get credentials: " + shown_setting(context.exec.command.front()) +
+                "cannot get credentials: " + one_line(context.exec.command.front()) +
                     " printed no ExecCredential; check that kubectl works with " +
                     context.origin());
   }

@@ -3,7 +3,6 @@
 // Threads: functions without state.
 #pragma once
 
-#include <algorithm>
 #include <initializer_list>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -28,12 +27,8 @@ inline std::string json_text_at(const nlohmann::json& root, JsonPath path) {
 }
 
 // Bytes that are not UTF-8 are replaced.
-inline std::string json_literal(const std::string& text) {
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (std::ranges::all_of(text, is_plain)) {
-    return '"' + text + '"';
-  }
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+inline std::string json_text(const nlohmann::json& value) {
+  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace dexlock

@@ -37,7 +37,7 @@ Result<std::string> file_setting(const YamlNode& entry, const std::string& key,
                           [&](const char* end) { return path.native().ends_with(end); });
   return fail(Errc::bad_config,
               entry[key].file_and_line() + ": cannot read " + key +
-                  (is_name ? " " + shown_setting(path.string()) : "") + ": " + file.error() +
+                  (is_name ? " " + one_line(path.string()) : "") + ": " + file.error() +
                   "; check the path and its permissions" +
                   (is_name ? "" : ", or use " + inline_key + " if this value is not a path"));
 }
@@ -57,8 +57,8 @@ Result<YamlNode> named_entry(const Kubeconfig& roots, const std::string& kind,
       }
     }
   }
-  return fail(Errc::bad_config, "the " + kind + " \"" + shown_setting(name) +
-                                    "\" is not defined in " + kubeconfig_names(roots) +
+  return fail(Errc::bad_config, "the " + kind + " \"" + one_line(name) + "\" is not defined in " +
+                                    kubeconfig_names(roots) +
                                     "; list the names with kubectl config get-" + kind + "s");
 }
 
@@ -174,12 +174,12 @@ Result<void> add_user(KubeContext& context, const YamlNode& user, const KubeFile
 
 std::string KubeContext::origin() const {
   return name.empty() ? "the pod's service account"
-                      : "the kubeconfig context \"" + shown_setting(name) + "\"";
+                      : "the kubeconfig context \"" + one_line(name) + "\"";
 }
 
 std::string KubeContext::kubectl_option() const {
   std::string quoted;
-  for (const char c : shown_setting(name)) {
+  for (const char c : one_line(name)) {
     quoted += c == '\'' ? std::string(R"('\'')") : std::string{c};
   }
   return name.empty() ? "" : " --context '" + quoted + "'";

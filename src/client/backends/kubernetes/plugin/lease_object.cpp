@@ -1,7 +1,7 @@
 #include "client/backends/kubernetes/plugin/lease_object.hpp"
 
 #include <cstddef>
-#include <string_view>
+#include <utility>
 
 namespace dexlock {
 namespace {
@@ -12,50 +12,41 @@ constexpr const char* kLeaseManagerLabel = "app.kubernetes.io/managed-by";
 // A restored Lease would repeat tokens.
 constexpr const char* kLeaseBackupLabel = "velero.io/exclude-from-backup";
 
-// A version has these three lines. Each is a list of JSON members.
-enum class VersionLine { preconditions, labels, annotations };
-
-std::string version_line(std::string_view version, VersionLine line) {
-  for (int skipped = 0; skipped < static_cast<int>(line); ++skipped) {
-    version.remove_prefix(version.find('\n') + 1);
-  }
-  return std::string(version.substr(0, version.find('\n')));
-}
-
-// Returns the members that other tools have added, each with a comma in front.
-std::string foreign_members(const nlohmann::json& map) {
-  std::string members;
+// Returns the labels or annotations that other tools have added.
+nlohmann::json foreign_members(const nlohmann::json& map) {
+  auto members = nlohmann::json::object();
   for (const auto& member : map.items()) {
     const std::string& key = member.key();
-    const auto* value = member.value().get_ptr<const std::string*>();
-    if (value != nullptr && key != kLeaseManagerLabel && !key.starts_with("dex-lock/") &&
+    if (member.value().is_string() && key != kLeaseManagerLabel && !key.starts_with("dex-lock/") &&
         !key.starts_with(kLeaseWakePrefix)) {
-      members += ',' + json_literal(key) + ':' + json_literal(*value);
+      members[key] = member.value();
     }
   }
   return members;
 }
 
-std::string lease_labels(const CasWrite& change) {
-  std::string labels = json_literal(kLeaseManagerLabel) + R"(:"dex-lock","dex-lock/kind":)" +
-                       json_literal(change.key.substr(0, change.key.find('/'))) +
-                       version_line(change.version, VersionLine::labels);
-  if (const std::string backup = json_literal(kLeaseBackupLabel); !labels.contains(backup)) {
-    labels += ',' + backup + R"(:"true")";
-  }
+// A version is the JSON of the metadata that a write must repeat.
+nlohmann::json metadata_in(const std::string& version) {
+  auto metadata = nlohmann::json::parse(version, nullptr, false);
+  return metadata.is_object() ? std::move(metadata) : nlohmann::json::object();
+}
+
+void add_lease_labels(nlohmann::json& labels, const CasWrite& change) {
+  labels[kLeaseManagerLabel] = "dex-lock";
+  labels["dex-lock/kind"] = change.key.substr(0, change.key.find('/'));
+  labels.emplace(kLeaseBackupLabel, "true");
   for (const std::string& mailbox : change.mailboxes) {
-    labels +=
-        ',' + json_literal(kLeaseWakePrefix + mailbox) + ":\"" + std::to_string(change.news) + '"';
+    labels[kLeaseWakePrefix + mailbox] = std::to_string(change.news);
   }
-  return labels;
 }
 
 // Other annotations are dropped if they leave no room, because a renewal must not fail over them.
-std::string lease_annotations(const CasWrite& change) {
-  const std::string others = version_line(change.version, VersionLine::annotations);
-  return json_literal(kLeaseKeyAnnotation) + ':' + json_literal(change.key) + ',' +
-         json_literal(kLeaseTextAnnotation) + ':' + json_literal(*change.text) +
-         (others.size() + change.text->size() <= kLeaseAnnotationBytesMax ? others : "");
+void add_lease_annotations(nlohmann::json& annotations, const CasWrite& change) {
+  if (json_text(annotations).size() + change.text->size() > kLeaseAnnotationBytesMax) {
+    annotations.clear();
+  }
+  annotations[kLeaseKeyAnnotation] = change.key;
+  annotations[kLeaseTextAnnotation] = *change.text;
 }
 
 }  // namespace
@@ -66,28 +57,38 @@ std::string version_of_lease(const nlohmann::json& lease) {
   if (uid.empty() || version.empty()) {
     return {};
   }
-  return R"("uid":)" + json_literal(uid) + R"(,"resourceVersion":)" + json_literal(version) + '\n' +
-         foreign_members(json_at(lease, {"metadata", "labels"})) + '\n' +
-         foreign_members(json_at(lease, {"metadata", "annotations"}));
+  return json_text({{"uid", uid},
+                    {"resourceVersion", version},
+                    {"labels", foreign_members(json_at(lease, {"metadata", "labels"}))},
+                    {"annotations", foreign_members(json_at(lease, {"metadata", "annotations"}))}});
 }
 
-std::string lease_preconditions(const std::string& version) {
-  // Without any preconditions, a deletion would be unconditional.
-  return version.empty() ? R"("uid":"")" : version_line(version, VersionLine::preconditions);
+// Without a version, the uid is empty and matches no Lease, so a deletion is never unconditional.
+std::string lease_deletion_body(const std::string& version) {
+  const nlohmann::json metadata = metadata_in(version);
+  nlohmann::json body;
+  body["preconditions"] = {{"uid", json_text_at(metadata, {"uid"})},
+                           {"resourceVersion", json_at(metadata, {"resourceVersion"})}};
+  return json_text(body);
 }
 
-// The empty entry in managedFields turns off the server's tracking of fields, which is slow.
 std::string lease_body(const std::string& name, const CasWrite& change) {
-  std::string body = R"({"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{)";
+  nlohmann::json body{{"apiVersion", "coordination.k8s.io/v1"},
+                      {"kind", "Lease"},
+                      {"spec", nlohmann::json::object()}};
+  nlohmann::json& metadata = body["metadata"] = metadata_in(change.version);
   if (!change.version.empty()) {
-    body += lease_preconditions(change.version) + R"(,"managedFields":[{}],)";
+    metadata.emplace("uid", "unknown");  // An unreadable version must not match any Lease.
+    // The empty entry turns off the server's tracking of fields, which is slow.
+    metadata["managedFields"].push_back(nlohmann::json::object());
   }
-  body += R"("name":")" + name + R"(","labels":{)" + lease_labels(change) + R"(},"annotations":{)" +
-          lease_annotations(change) + R"(}},"spec":{)";
+  metadata["name"] = name;
+  add_lease_labels(metadata["labels"], change);
+  add_lease_annotations(metadata["annotations"], change);
   if (!change.holder.empty()) {
-    body += R"("holderIdentity":)" + json_literal(change.holder.substr(0, kLeaseHolderBytesMax));
+    body["spec"]["holderIdentity"] = change.holder.substr(0, kLeaseHolderBytesMax);
   }
-  return body + "}}";
+  return json_text(body);
 }
 
 }  // namespace dexlock

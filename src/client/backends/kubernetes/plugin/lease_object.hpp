@@ -20,8 +20,8 @@ inline constexpr const char* kLeaseWakePrefix = "wake.dex-lock/";
 
 // Returns an empty text unless the object has a uid and a resourceVersion.
 [[nodiscard]] std::string version_of_lease(const nlohmann::json& lease);
-// Returns the JSON members that make a request conditional on the version.
-[[nodiscard]] std::string lease_preconditions(const std::string& version);
+// Returns the options that make a deletion conditional on the version.
+[[nodiscard]] std::string lease_deletion_body(const std::string& version);
 // The change must have a text.
 [[nodiscard]] std::string lease_body(const std::string& name, const CasWrite& change);
 

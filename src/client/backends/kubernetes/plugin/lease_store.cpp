@@ -13,6 +13,7 @@
 #include "client/backends/kubernetes/plugin/kube_api.hpp"
 #include "client/backends/kubernetes/plugin/lease_object.hpp"
 #include "client/backends/kubernetes/plugin/lease_watch.hpp"
+#include "net/percent_encoding.hpp"
 
 namespace dexlock {
 namespace {
@@ -46,17 +47,6 @@ std::string lease_slug(std::string_view name) {
     }
   }
   return slug.substr(0, slug.find_last_not_of('-') + 1);
-}
-
-std::string query_escaped(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string escaped;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    escaped += is_ascii_alphanumeric(c) ? std::string{c}
-                                        : std::string{'%', kDigits[byte / 16], kDigits[byte % 16]};
-  }
-  return escaped;
 }
 
 // Returns an empty text unless the reply is a Lease.
@@ -126,8 +116,7 @@ class LeaseStore final : public CasStore {
     const bool creates = !deletes && change.version.empty();
     const std::string name = name_of(change.key);
     api_.call({deletes ? "DELETE" : (creates ? "POST" : "PUT"), creates ? "" : '/' + name,
-               deletes ? R"({"preconditions":{)" + lease_preconditions(change.version) + "}}"
-                       : lease_body(name, change)},
+               deletes ? lease_deletion_body(change.version) : lease_body(name, change)},
               [=, this, handler = std::move(handler)](const Result<KubeReply>& reply) {
                 std::string version = lease_version(reply, creates ? 201 : 200);
                 if (!version.empty() || (deletes && reply && reply->status == 200)) {
@@ -142,7 +131,7 @@ class LeaseStore final : public CasStore {
 
   void list(const CasRange& range, Handler<Page> handler) override {
     const std::string cursor = range.cursor;
-    const std::string rest = cursor.empty() ? "" : "&continue=" + query_escaped(cursor);
+    const std::string rest = cursor.empty() ? "" : "&continue=" + percent_encoded(cursor);
     api_.call({"GET", std::string(kLeaseListQuery) + rest}, [=,
                                                              this](const Result<KubeReply>& reply) {
       Page page{.next = reply ? json_text_at(reply->body, {"metadata", "continue"}) : ""};

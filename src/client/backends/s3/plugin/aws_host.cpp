@@ -38,7 +38,7 @@ Result<std::string> read_aws_file(const std::string& path) {
       return *text;
     }
   }
-  return fail(Errc::bad_config, "cannot read " + shown_setting(path) +
+  return fail(Errc::bad_config, "cannot read " + one_line(path) +
                                     "; make it a regular text file that this user can read");
 }
 

@@ -4,6 +4,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <utility>
 
+#include "base/text.hpp"
 #include "base/try.hpp"
 
 namespace dexlock {
@@ -34,7 +35,7 @@ Result<std::optional<AwsSettings>> read_aws_section(const AwsHost& host, const s
   TRY_ASSIGN(const auto file, host.read_file(path));
   std::string_view rest = file;
   if (rest.contains('\0')) {
-    return fail(Errc::bad_config, shown_setting(path) + " is UTF-16 or binary; save it as UTF-8");
+    return fail(Errc::bad_config, one_line(path) + ' ' + std::string(kNotUtf8Advice));
   }
   std::optional<AwsSettings> found;
   std::optional<bool> is_selected;
@@ -72,8 +73,7 @@ Result<std::optional<AwsSettings>> read_aws_section(const AwsHost& host, const s
     const auto equals = line.find_first_of("=:");
     key = trimmed_setting(line.substr(0, equals));
     if (!found || equals == std::string::npos || key.find_first_of("[ ") != std::string::npos) {
-      return fail(Errc::bad_config, "line " + std::to_string(number) + " of " +
-                                        shown_setting(path) +
+      return fail(Errc::bad_config, "line " + std::to_string(number) + " of " + one_line(path) +
                                         " is invalid; write [PROFILE], and NAME = VALUE below it");
     }
     boost::to_lower(key, std::locale::classic());
@@ -93,10 +93,10 @@ Result<AwsProfile> read_aws_profile(const AwsHost& host) {
   TRY_ASSIGN(const auto keys, read_aws_section(host, keys_path, name));
   if (!config && !keys && name != "default") {
     return fail(Errc::bad_config,
-                shown_setting("the AWS profile " + name + " is in neither " + config_path +
-                              " nor " + keys_path + "; add it, or correct AWS_PROFILE"));
+                one_line("the AWS profile " + name + " is in neither " + config_path + " nor " +
+                         keys_path + "; add it, or correct AWS_PROFILE"));
   }
-  AwsProfile profile{shown_setting(name), keys.value_or(AwsSettings())};
+  AwsProfile profile{one_line(name), keys.value_or(AwsSettings())};
   AwsSettings others = config.value_or(AwsSettings());
   // Keys in the config file come last, and never mix with those of the credentials file.
   if (!(profile["aws_access_key_id"] + profile["credential_process"]).empty() ||

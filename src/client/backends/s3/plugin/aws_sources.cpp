@@ -10,6 +10,7 @@
 #include "client/backends/s3/plugin/aws_profile.hpp"
 #include "client/backends/s3/plugin/aws_variables.hpp"
 #include "client/backends/s3/plugin/s3_response.hpp"
+#include "client/backends/s3/plugin/s3_xml.hpp"
 #include "net/no_proxy.hpp"
 
 namespace dexlock {
@@ -55,14 +56,14 @@ Result<AwsCredentials> aws_json_reply(const std::string& text, const char* token
 Result<std::string> call_aws_issuer(const AwsHost& host, const AwsRequest& request,
                                     const std::string& remedy) {
   for (const auto& [name, value] : request.headers) {
-    if (shown_setting(value) != value) {
+    if (one_line(value) != value) {
       return fail(Errc::not_permitted, "the token is not a single line of text; " + remedy);
     }
   }
   const auto reply = host.fetch(request);
   if (!reply) {
     // The HTTP client's own advice helps only with certificates and proxies.
-    const std::string why = shown_setting(reply.error().text);
+    const std::string why = one_line(reply.error().text);
     const auto end = request.url.starts_with("http://") ? why.find("; ") : why.size();
     return fail(reply.error().code == Errc::io ? Errc::no_quorum : reply.error().code,
                 why.substr(0, end) + "; " + remedy);
@@ -71,7 +72,7 @@ Result<std::string> call_aws_issuer(const AwsHost& host, const AwsRequest& reque
     return trimmed_setting(reply->body);
   }
   // A reply can repeat the token, so only well-known codes are shown.
-  const std::string code = s3_field(reply->body, "Code");
+  const std::string code = s3_field(parse_s3_xml(reply->body), "Code");
   const bool is_busy = code == "Throttling" || code == "IDPCommunicationError";
   const bool is_known = is_busy || code == "AccessDenied" || code == "InvalidIdentityToken" ||
                         code == "ExpiredTokenException" || code == "ValidationError";
@@ -112,7 +113,7 @@ Result<AwsCredentials> aws_process_credentials(const AwsHost& host, const std::s
     // The parentheses hold the program's stderr, which can contain secrets.
     const std::string& why = output.error().text;
     return fail(must_correct(output.error().code) ? Errc::not_permitted : Errc::no_quorum,
-                shown_setting(why.substr(0, why.find(" ("))) + "; " + remedy);
+                one_line(why.substr(0, why.find(" ("))) + "; " + remedy);
   }
   return aws_json_reply(*output, "SessionToken", remedy);
 }
@@ -139,7 +140,8 @@ Result<AwsCredentials> aws_web_credentials(const AwsHost& host, const AwsProfile
                                    "&WebIdentityToken=" + percent_encoded(token),
                            .may_use_proxy = true,
                            .timeout = std::chrono::seconds(30)};
-  TRY_ASSIGN(const auto xml, call_aws_issuer(host, request, remedy));
+  TRY_ASSIGN(const auto body, call_aws_issuer(host, request, remedy));
+  const S3Xml xml = parse_s3_xml(body);
   return aws_reply_fields([&xml](const char* name) { return trimmed_setting(s3_field(xml, name)); },
                           "SessionToken", remedy);
 }
@@ -253,8 +255,7 @@ Result<AwsCredentials> load_aws_source(const AwsHost& host, const AwsSource& sou
     return fail(Errc::bad_config,
                 "one key is missing; set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY there");
   }
-  if (!is_visible_ascii(found.key_id + found.token) ||
-      shown_setting(found.secret) != found.secret) {
+  if (!is_visible_ascii(found.key_id + found.token) || one_line(found.secret) != found.secret) {
     return fail(Errc::bad_config,
                 "a key or the token has an invalid character; check for spaces and line breaks");
   }

@@ -6,7 +6,9 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "base/text.hpp"
 #include "client/backends/cas/rules/store.hpp"
+#include "net/http/base64.hpp"
 #include "net/http/http_message.hpp"
 
 namespace dexlock {
@@ -14,12 +16,10 @@ namespace {
 
 using S3Digest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
 
-std::string s3_hex(const S3Digest& digest) { return fmt::format("{:02x}", fmt::join(digest, "")); }
-
 std::string s3_hash(std::string_view text) {
   S3Digest digest{};
   EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha256(), nullptr);
-  return s3_hex(digest);
+  return hex_text(digest);
 }
 
 S3Digest s3_hmac(const auto& key, std::string_view text) {
@@ -37,9 +37,7 @@ std::string s3_base64_digest(std::string_view text, const EVP_MD* algorithm) {
     ERR_clear_error();  // TLS on this thread would take the error for its own.
     return {};
   }
-  std::array<unsigned char, 2 * sizeof(S3Digest)> encoded{};
-  const int length = EVP_EncodeBlock(encoded.data(), digest.data(), static_cast<int>(size));
-  return {encoded.begin(), encoded.begin() + length};
+  return to_base64({reinterpret_cast<const char*>(digest.data()), size});
 }
 
 }  // namespace
@@ -136,7 +134,7 @@ std::string signed_s3_message(S3Request request, const HttpServer& bucket,
       s3_hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, s3_hash(canonical)));
   request.headers["Authorization"] =
       fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-                  credentials.key_id, scope, names, s3_hex(signature));
+                  credentials.key_id, scope, names, hex_text(signature));
   if (request.method == "PUT") {
     request.headers["Content-Type"] = "application/octet-stream";
   }

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/replace.hpp>
 #include <utility>
 
 #include "client/backends/s3/plugin/s3_reason.hpp"
+#include "client/backends/s3/plugin/s3_xml.hpp"
 
 namespace dexlock {
 namespace {
@@ -86,29 +86,8 @@ std::optional<S3Cause> named_s3_cause(unsigned status, const std::string& code,
 
 }  // namespace
 
-std::vector<std::string_view> s3_elements(std::string_view xml, const std::string& name) {
-  const std::string open = '<' + name + '>';
-  const std::string close = "</" + name + '>';
-  std::vector<std::string_view> found;
-  for (std::size_t end = 0;;) {
-    const std::size_t start = xml.find(open, end);
-    end = xml.find(close, start);
-    if (end == std::string_view::npos) {
-      return found;
-    }
-    found.push_back(xml.substr(start + open.size(), end - start - open.size()));
-  }
-}
-
-std::string s3_field(std::string_view xml, const std::string& name) {
-  const auto found = s3_elements(xml, name);
-  std::string text(found.empty() ? "" : found[0]);
-  const AwsSettings entities{{"&lt;", "<"},   {"&gt;", ">"},   {"&quot;", "\""},
-                             {"&#34;", "\""}, {"&apos;", "'"}, {"&#39;", "'"}};
-  for (const auto& [entity, character] : entities) {
-    boost::replace_all(text, entity, character);
-  }
-  return boost::replace_all_copy(text, "&amp;", "&");
+std::string s3_error_code(const HttpResponse& response) {
+  return s3_field(parse_s3_xml(response.body), "Code");
 }
 
 // An empty condition, a `*` or a list would match other versions too.
@@ -125,21 +104,22 @@ Result<std::string> s3_etag(const HttpResponse& response) {
   return etag;
 }
 
-Result<CasStore::Page> parse_s3_page(std::string_view xml, const std::string& prefix,
+Result<CasStore::Page> parse_s3_page(const std::string& body, const std::string& prefix,
                                      const std::string& cursor) {
+  const S3Xml xml = parse_s3_xml(body);
   const bool has_more = s3_field(xml, "IsTruncated") == "true";
   CasStore::Page page{.next = has_more ? s3_field(xml, "NextContinuationToken") : ""};
-  if (!xml.contains("</ListBucketResult>") ||
+  if (xml.count("ListBucketResult") == 0 ||
       (has_more && (page.next.empty() || page.next == cursor))) {
     return fail(Errc::bad_config,
                 "the list of objects is incomplete; check that the endpoint is an S3 server with "
                 "ListObjectsV2");
   }
   const std::string start = prefix + std::string(kCasLockPrefix);
-  for (const std::string_view object : s3_elements(xml, "Contents")) {
-    const std::string name = s3_field(object, "Key");
+  for (const S3Xml* object : s3_elements(xml, "Contents")) {
+    const std::string name = s3_field(*object, "Key");
     if (name.starts_with(start) && name != start &&
-        s3_field(object, "Size") != std::to_string(kTombstoneBytes)) {
+        s3_field(*object, "Size") != std::to_string(kTombstoneBytes)) {
       if (std::string key = s3_key_of(name.substr(prefix.size()));
           prefix + s3_object_name(key) == name) {
         page.keys.push_back(std::move(key));
@@ -150,7 +130,7 @@ Result<CasStore::Page> parse_s3_page(std::string_view xml, const std::string& pr
 }
 
 bool is_s3_key_absent(const HttpResponse& response) {
-  return response.status == 404 && s3_field(response.body, "Code") == "NoSuchKey";
+  return response.status == 404 && s3_error_code(response) == "NoSuchKey";
 }
 
 std::string s3_expected_region(const HttpResponse& response) {
@@ -158,20 +138,19 @@ std::string s3_expected_region(const HttpResponse& response) {
     return {};
   }
   const std::string region = response.header("x-amz-bucket-region");
-  return region.empty() ? s3_field(response.body, "Region") : region;
+  return region.empty() ? s3_field(parse_s3_xml(response.body), "Region") : region;
 }
 
 bool s3_rejects_credentials(const HttpResponse& response) {
   constexpr std::array<std::string_view, 6> kCodes{"ExpiredToken",          "InvalidAccessKeyId",
                                                    "InvalidToken",          "InvalidTokenId",
                                                    "SignatureDoesNotMatch", "TokenRefreshRequired"};
-  return response.status / 100 == 4 &&
-         std::ranges::count(kCodes, s3_field(response.body, "Code")) > 0;
+  return response.status / 100 == 4 && std::ranges::count(kCodes, s3_error_code(response)) > 0;
 }
 
 Error s3_error(const HttpResponse& response, const AwsCredentials& credentials) {
   const std::string status = std::to_string(response.status);
-  const std::string code = s3_field(response.body, "Code");
+  const std::string code = s3_error_code(response);
   const auto is_quoted = [&code](const std::string& secret) {
     return !secret.empty() && (code.contains(secret) || secret.contains(code));
   };
@@ -192,7 +171,8 @@ Error s3_error(const HttpResponse& response, const AwsCredentials& credentials) 
                 (has_expired ? " have expired" : " were rejected") + detail +
                 "; check or renew them"};
   }
-  const std::string reason = shown_s3_reason(s3_field(response.body, "Message"), credentials);
+  const std::string reason =
+      shown_s3_reason(s3_field(parse_s3_xml(response.body), "Message"), credentials);
   if (!reason.empty()) {
     detail += ": \"" + reason + '"';
   }

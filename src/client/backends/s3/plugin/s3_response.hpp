@@ -10,17 +10,15 @@
 
 namespace dexlock {
 
-// Returns the contents of the elements with this name. S3's fields have no attributes.
-[[nodiscard]] std::vector<std::string_view> s3_elements(std::string_view xml,
-                                                        const std::string& name);
-// Returns the unescaped text of the first such element, or an empty text.
-[[nodiscard]] std::string s3_field(std::string_view xml, const std::string& name);
+// Returns the code of an error, or an empty text.
+[[nodiscard]] std::string s3_error_code(const HttpResponse& response);
 
 // Returns the ETag without quotes. It fails unless the ETag can serve as a condition. An
 // ETag is opaque: with KMS encryption, it is not a digest of the body.
 [[nodiscard]] Result<std::string> s3_etag(const HttpResponse& response);
 // Returns the keys of the locks in a listing, without those that have a tombstone.
-[[nodiscard]] Result<CasStore::Page> parse_s3_page(std::string_view xml, const std::string& prefix,
+[[nodiscard]] Result<CasStore::Page> parse_s3_page(const std::string& body,
+                                                   const std::string& prefix,
                                                    const std::string& cursor);
 [[nodiscard]] bool is_s3_key_absent(const HttpResponse& response);
 // Returns an empty text unless the request was refused because of its region.

@@ -101,9 +101,9 @@ class S3Store final : public CasStore, private Bucket {
     S3Request request = s3_write_request(api_.address(), key, if_match, std::move(body));
     api_.call(
         std::move(request), unless_failed(handler, [this, handler](const HttpResponse& response) {
-          const bool has_lost = response.status == 412 || is_s3_key_absent(response) ||
-                                (response.status == 409 &&
-                                 s3_field(response.body, "Code") == "ConditionalRequestConflict");
+          const bool has_lost =
+              response.status == 412 || is_s3_key_absent(response) ||
+              (response.status == 409 && s3_error_code(response) == "ConditionalRequestConflict");
           if (has_lost) {
             handler(BucketWrite{.etag = {}, .has_failed_condition = response.status == 412});
           } else if (const auto etag = etag_of(response)) {

@@ -21,6 +21,7 @@ TEST(S3Findings, ReportsOnlyRulesThatReachTheLocks) {
   };
   EXPECT_EQ(grade("lifecycle", move_to("STANDARD_IA")), Grade::ok);
   EXPECT_EQ(grade("lifecycle", move_to("STANDARD_IA") + move_to("GLACIER")), Grade::fail);
+  EXPECT_EQ(grade("lifecycle", "<Expiration><Days"), Grade::warn);
   EXPECT_EQ(grade("versioning", "<Status>Enabled</Status>"), Grade::warn);
   EXPECT_EQ(grade("replication",
                   "<DeleteMarkerReplication><Status>Disabled</Status></DeleteMarkerReplication>"

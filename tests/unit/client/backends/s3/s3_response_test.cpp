@@ -44,6 +44,7 @@ TEST(S3Response, ErrorsNameTheCauseAndNoSecret) {
 
 TEST(S3Response, AListingSkipsTombstonesAndMustBeComplete) {
   const std::string xml =
+      "<?xml version='1.0'?><ListBucketResult xmlns='x'><Prefix/>"
       "<Contents><Key>p/lock/a!b</Key><Size>99</Size></Contents>"
       "<Contents><Key>p/lock/gone</Key><Size>34</Size></Contents>"
       "<Contents><Key>p/lock/not/ours</Key><Size>99</Size></Contents>"
@@ -53,6 +54,16 @@ TEST(S3Response, AListingSkipsTombstonesAndMustBeComplete) {
   EXPECT_EQ(page.next, "a&b");
   EXPECT_FALSE(parse_s3_page(xml, "p/", ""));
   EXPECT_FALSE(parse_s3_page(xml + "</ListBucketResult>", "p/", "a&b"));
+}
+
+TEST(S3Response, ADeeplyNestedDocumentIsRefused) {
+  std::string xml = "<ListBucketResult>";
+  for (const char* tag : {"<a>", "</a>"}) {
+    for (int depth = 0; depth < 200'000; ++depth) {
+      xml += tag;
+    }
+  }
+  EXPECT_FALSE(parse_s3_page(xml + "</ListBucketResult>", "p/", ""));
 }
 
 TEST(S3Response, AsksForS3PermissionsOnlyWithoutAnotherCause) {
