@@ -1,5 +1,4 @@
-// SHA-256 [FIPS 180-4]. It is implemented here because no library for it is common to all supported
-// systems, and loading OpenSSL would slow down every short command.
+// SHA-256 from libmd, because loading OpenSSL would slow down every short command.
 //
 // Threads: pure function.
 #pragma once

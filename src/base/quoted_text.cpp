@@ -3,8 +3,6 @@
 namespace dexlock {
 namespace {
 
-constexpr std::string_view kLowerHex = "0123456789abcdef";
-
 void append_shown(std::string& out, char c) {
   const auto byte = static_cast<unsigned char>(c);
   if (c == '\n') {
@@ -15,9 +13,7 @@ void append_shown(std::string& out, char c) {
     out += '\\';
     out += c;
   } else if (byte < 0x20 || byte >= 0x7f) {
-    out += "\\x";
-    out += kLowerHex[byte >> 4U];
-    out += kLowerHex[byte & 15U];
+    out += "\\x" + hex_text(std::string_view(&c, 1));
   } else {
     out += c;
   }

@@ -8,13 +8,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.hpp"
+
 namespace dexlock {
 
 inline constexpr std::size_t kQuotedBytesMax = 60;
 
 // Texts of more than `bytes_max` end in ... after the closing quote.
 std::string quoted_text(std::string_view raw, std::size_t bytes_max = kQuotedBytesMax);
-
-constexpr bool is_control(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
 }  // namespace dexlock

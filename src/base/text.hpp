@@ -10,6 +10,9 @@
 
 namespace dexlock {
 
+inline constexpr std::string_view kNotUtf8Advice =
+    "contains NUL bytes, so it is not UTF-8 text; save it as UTF-8, not UTF-16";
+
 // Removes the text up to and including the separator from `rest`, and returns it without that.
 inline std::string_view take_until(std::string_view& rest, char separator) {
   const std::string_view part = rest.substr(0, rest.find(separator));
@@ -40,6 +43,16 @@ inline std::string_view take_until(std::string_view& rest, char separator) {
     c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   }
   return lower;
+}
+
+[[nodiscard]] constexpr bool is_control(char c) {
+  return static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
+}
+
+// Replaces control characters with `?`, so the text cannot start a new line or an escape sequence.
+[[nodiscard]] inline std::string one_line(std::string text) {
+  std::ranges::replace_if(text, is_control, '?');
+  return text;
 }
 
 [[nodiscard]] std::string hex_text(const auto& bytes) {

@@ -38,12 +38,6 @@ std::unexpected<Error> refuse_errno(const std::filesystem::path& path, int error
                                          std::generic_category().message(error)));
 }
 
-// Latin text in two bytes a character, with or without its mark.
-bool is_utf16(std::string_view bytes) {
-  return bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff") ||
-         (bytes.size() > 1 && (bytes[0] == '\0') != (bytes[1] == '\0'));
-}
-
 bool is_quote(char c) { return c == '\'' || c == '"'; }
 
 constexpr std::string_view kOpenQuote = "a closing quote is missing";
@@ -138,8 +132,8 @@ Result<std::optional<std::string>> read_config_file(const std::filesystem::path&
 }
 
 Result<std::string> config_text(const std::filesystem::path& file, std::string_view bytes) {
-  if (is_utf16(bytes)) {
-    return refuse_config(file, "is saved as UTF-16; save it as UTF-8");
+  if (bytes.contains('\0')) {
+    return refuse_config(file, kNotUtf8Advice);
   }
   if (bytes.starts_with(kByteOrderMark)) {
     bytes.remove_prefix(kByteOrderMark.size());

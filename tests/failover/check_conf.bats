@@ -58,7 +58,7 @@ refused() {
   printf '\xef\xbb\xbfpace = 5 # s\r\nprefer = a b # the best first\r\n' >conf/failover/web.conf
   run -0 dex-lock failover check-conf web
   iconv -t UTF-16 <<<'pace = 5' >conf/failover/web.conf
-  refused 'is saved as UTF-16; save it as UTF-8'
+  refused 'contains NUL bytes, so it is not UTF-8 text; save it as UTF-8, not UTF-16'
 }
 
 @test "a preferred host is known by its first label in any case, or is named" {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/locale/utf.hpp>
 
 #include "base/message_lines.hpp"
 #include "os/moment_text.hpp"
@@ -12,45 +13,24 @@
 namespace dexlock {
 namespace {
 
-bool continues(std::string_view text, std::size_t at) {
-  return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xc0U) == 0x80U;
+namespace utf = boost::locale::utf;
+
+// Removes one character from the text. For invalid UTF-8, it removes one byte and returns no value.
+std::optional<utf::code_point> take_character(std::string_view& text) {
+  auto end = text.begin();
+  const utf::code_point code = utf::utf_traits<char>::decode(end, text.end());
+  const bool is_valid = code != utf::illegal && code != utf::incomplete;
+  text.remove_prefix(is_valid ? static_cast<std::size_t>(end - text.begin()) : 1);
+  return is_valid ? std::optional(code) : std::nullopt;
 }
 
-// U+0080 to U+009F are control characters, too; U+200E to U+202E turn the writing round.
-bool is_obeyed(std::string_view character) {
-  const auto first = static_cast<unsigned char>(character.front());
-  if (character.size() == 1) {
-    return first < ' ' || first == 0x7f;
-  }
-  const auto second = static_cast<unsigned char>(character[1]);
-  const auto third = character.size() > 2 ? static_cast<unsigned char>(character[2]) : 0;
-  return (first == 0xc2 && second < 0xa0) ||
-         (first == 0xe2 && second == 0x80 && third >= 0x8b && third <= 0xae) ||
-         (first == 0xe2 && second == 0x81 && third >= 0xa0);
+// These are the control characters, and those that are invisible or change the writing direction.
+bool is_obeyed(utf::code_point code) {
+  return code < 0x20 || (code >= 0x7f && code < 0xa0) || (code >= 0x200b && code <= 0x202e) ||
+         (code >= 0x2060 && code < 0x2080);
 }
 
 }  // namespace
-
-std::size_t character_bytes(std::string_view text) {
-  const auto first = text.empty() ? 0U : static_cast<unsigned char>(text.front());
-  if (first < 0x80) {
-    return text.empty() ? 0 : 1;
-  }
-  const std::size_t bytes = first >= 0xc2 && first < 0xe0   ? 2
-                            : first >= 0xe0 && first < 0xf0 ? 3
-                            : first >= 0xf0 && first < 0xf5 ? 4
-                                                            : 0;
-  for (std::size_t at = 1; at < bytes; ++at) {
-    if (!continues(text, at)) {
-      return 0;
-    }
-  }
-  const auto second = bytes > 0 ? static_cast<unsigned char>(text[1]) : 0U;
-  const bool longer_than_needed =
-      (first == 0xe0 && second < 0xa0) || (first == 0xf0 && second < 0x90);
-  const bool no_character = (first == 0xed && second >= 0xa0) || (first == 0xf4 && second >= 0x90);
-  return longer_than_needed || no_character ? 0 : bytes;
-}
 
 bool speaks_utf8() {
   for (const char* name : {"LC_ALL", "LC_CTYPE", "LANG"}) {
@@ -68,11 +48,10 @@ bool speaks_utf8() {
 std::string shown_text(std::string_view raw, bool utf8) {
   std::string out;
   while (!raw.empty()) {
-    const std::size_t bytes = character_bytes(raw);
-    const std::string_view character = raw.substr(0, std::max<std::size_t>(bytes, 1));
-    const bool shown = bytes > 0 && (utf8 || bytes == 1) && !is_obeyed(character);
-    out += shown ? character : "?";
-    raw.remove_prefix(character.size());
+    const std::string_view before = raw;
+    const auto code = take_character(raw);
+    const bool shown = code && (utf8 || *code < 0x80) && !is_obeyed(*code);
+    out += shown ? before.substr(0, before.size() - raw.size()) : "?";
   }
   return out;
 }
@@ -92,13 +71,11 @@ std::string shown_lines(std::string_view raw, bool utf8) {
 }
 
 std::string cut_text(std::string_view text, std::size_t columns) {
-  std::string out;
-  for (std::size_t column = 0; column < columns && !text.empty(); ++column) {
-    const std::size_t bytes = std::max<std::size_t>(character_bytes(text), 1);
-    out += text.substr(0, bytes);
-    text.remove_prefix(bytes);
+  std::string_view rest = text;
+  for (std::size_t column = 0; column < columns && !rest.empty(); ++column) {
+    take_character(rest);
   }
-  return out;
+  return std::string(text.substr(0, text.size() - rest.size()));
 }
 
 std::string shown_time(const std::optional<std::chrono::nanoseconds>& time) {

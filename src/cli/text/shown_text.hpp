@@ -12,9 +12,6 @@
 
 namespace dexlock {
 
-// How many bytes the first character of `text` has; 0: it is no UTF-8.
-[[nodiscard]] std::size_t character_bytes(std::string_view text);
-
 // What LC_ALL, LC_CTYPE or LANG ask for.
 [[nodiscard]] bool speaks_utf8();
 

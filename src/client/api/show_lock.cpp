@@ -9,6 +9,7 @@
 
 #include "base/quoted_text.hpp"
 #include "base/server_message.hpp"
+#include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/admin/job_inspector.hpp"
 #include "client/api/command_support.hpp"
@@ -21,7 +22,6 @@
 #include "dexlock/one_shot.hpp"
 #include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
-#include "os/one_line.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/migration.hpp"

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -70,8 +72,7 @@ void AddressSearch::end(Probe& probe) {
     probe.link->close();
   }
   probe.awaited = false;
-  probe.due =
-      runtime_.steady_now() + kFirstProbePause * (1U << std::min(probe.tries++, kProbeDoublings));
+  probe.due = runtime_.steady_now() + doubled(kFirstProbePause, probe.tries++, kProbeDoublings);
 }
 
 void AddressSearch::schedule() {
@@ -96,7 +97,7 @@ void AddressSearch::on_timer() {
     } else if (one.wanted && !one.running && one.due <= now) {
       one.running = true;
       one.started = now;
-      one.due = now + kProbeLimit + kFirstProbePause * (1U << std::min(one.tries, kProbeDoublings));
+      one.due = now + kProbeLimit + doubled(kFirstProbePause, one.tries, kProbeDoublings);
       one.link->open();
     }
   }

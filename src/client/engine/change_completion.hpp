@@ -11,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "client/engine/async_operation.hpp"
 #include "client/engine/runtime.hpp"
 #include "protocol/paxos/group.hpp"
@@ -34,7 +35,7 @@ class ChangeCompletion {
       due_.reset();
       attempts_ = 0;
     } else if (!is_pending()) {
-      due_ = runtime_.steady_now() + kPause * (1U << std::min(attempts_, kDoublings)) +
+      due_ = runtime_.steady_now() + doubled(kPause, attempts_, kDoublings) +
              std::chrono::milliseconds(runtime_.random_number() % kSpreadMs);
     }
   }

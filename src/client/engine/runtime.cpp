@@ -1,20 +1,13 @@
 #include "client/engine/runtime.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 
 #include "os/longest_wait.hpp"
 
 namespace dexlock {
-namespace {
-
-void write_low_hex_digits(std::span<char> digits, std::uint64_t number) {
-  for (std::size_t at = digits.size(); at > 0; number >>= 4U) {
-    digits[--at] = "0123456789abcdef"[number & 15U];
-  }
-}
-
-}  // namespace
 
 void Timer::set(SteadyTime expiry) {
   cancel();
@@ -87,11 +80,8 @@ ClientId Runtime::new_client_id() {
   for (std::uint64_t last = last_id_time_;
        !last_id_time_.compare_exchange_weak(last, time = std::max(time, last + 1));) {
   }
-  std::array<char, (kTimeBits + kRandomBits) / 4> text{};
-  write_low_hex_digits(std::span(text).first(kTimeBits / 4), time);
-  write_low_hex_digits(std::span(text).last(kRandomBits / 4),
-                       random_number() >> (64U - kRandomBits));
-  return {std::string_view(text.data(), text.size())};
+  return {fmt::format("{:011x}{:013x}", time & ((std::uint64_t{1} << kTimeBits) - 1),
+                      random_number() >> (64U - kRandomBits))};
 }
 
 }  // namespace dexlock

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -217,7 +219,7 @@ void ServerConnection::note_greeting(const LinkGreeting& greeting) {
 void ServerConnection::note_failure(Error why) {
   const bool is_cheap = capabilities().reconnects_cheaply && !must_correct(why.code);
   const auto pause = std::min(is_cheap ? kLongestSocketRetry : kLongestRetry,
-                              kFirstRetry * (1U << std::min(failures_in_a_row_, kRetryDoublings)));
+                              doubled(kFirstRetry, failures_in_a_row_, kRetryDoublings));
   ++failures_in_a_row_;
   state_.failed_at = settings_.runtime.steady_now();
   state_.next_attempt = state_.failed_at + pause;
@@ -246,8 +248,7 @@ void ServerConnection::set_aside(bool has_taken_requests, const std::function<vo
   }
   const std::uint32_t predecessors = place.link ? place.predecessors + 1 : 0;
   const auto wait = std::max<SteadyTime::duration>(
-      kOverdueWait * (1U << std::min(predecessors, kOverdueDoublings)),
-      settings_.longest_lease / 3);
+      doubled(kOverdueWait, predecessors, kOverdueDoublings), settings_.longest_lease / 3);
   close_overdue(place.id);
   before();
   place = {std::move(state_.link), state_.link_id, state_.opened, now + wait, predecessors};

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/locale/utf.hpp>
 #include <charconv>
 #include <memory>
 
@@ -22,11 +23,6 @@ constexpr std::size_t kNameBytesMax = 32;
 constexpr std::size_t kPasswordEntryBytes = 16 * 1024;
 constexpr std::string_view kBeforePid = " pid ";
 
-// Whether a new character begins at `text[at]`: not in the middle of a UTF-8 sequence.
-bool begins_character(std::string_view text, std::size_t at) {
-  return at >= text.size() || (static_cast<unsigned char>(text[at]) & 0xc0U) != 0x80U;
-}
-
 // As much of `text` as fits into `bytes_max` when escaped, without half a character at the end.
 std::string_view cut(std::string_view text, std::size_t bytes_max) {
   std::size_t end = 0;
@@ -38,7 +34,7 @@ std::string_view cut(std::string_view text, std::size_t bytes_max) {
   }
   constexpr std::size_t kCharacterBytesMax = 4;
   for (std::size_t back = 0; back < std::min(end, kCharacterBytesMax); ++back) {
-    if (begins_character(text, end - back)) {
+    if (end == text.size() || boost::locale::utf::utf_traits<char>::is_lead(text[end - back])) {
       return text.substr(0, end - back);
     }
   }

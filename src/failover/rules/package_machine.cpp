@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "base/invariant.hpp"
 
 namespace dexlock {
@@ -188,8 +189,8 @@ void PackageMachine::count_failure(Nanoseconds now) {
   const bool enough = failures_ >= settings_.migration_threshold;
   retry_at_ = now + settings_.pace;
   if (enough) {
-    constexpr int kDoublings = 20;
-    const Nanoseconds bar = kFirstBar * (std::int64_t{1} << std::min(bars_, kDoublings));
+    constexpr std::uint32_t kDoublings = 20;
+    const Nanoseconds bar = doubled(kFirstBar, bars_, kDoublings);
     barred_until_ = now + std::min(bar, settings_.failure_timeout);
     ++bars_;
   }

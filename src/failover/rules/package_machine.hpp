@@ -119,7 +119,7 @@ class PackageMachine {
   int unclear_ = 0;
   int stops_ = 0;  // that did not work, in a row
   int failures_ = 0;
-  int bars_ = 0;  // how often it has stood back since it ran well
+  std::uint32_t bars_ = 0;  // how often it has stood back since it ran well
   std::string error_;
   Nanoseconds next_look_{};
   Nanoseconds retry_at_{};  // failed: to start again, or to stop again

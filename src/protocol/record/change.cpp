@@ -1,5 +1,7 @@
 #include "protocol/record/change.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/invariant.hpp"
@@ -204,14 +206,10 @@ bool is_unfenced(const std::optional<Departed>& departed) {
 }
 
 OpId inherited_op(const Ticket& ticket) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   constexpr std::size_t kRefreshDigits = 8;
   std::string text = ticket.claim.client.text;
   text.resize(std::min(text.size(), kIdBytesMax - kRefreshDigits));
-  for (std::size_t digit = kRefreshDigits; digit-- > 0;) {
-    text += kDigits[(ticket.refresh >> (4 * digit)) & 15U];
-  }
-  return OpId{text};
+  return OpId{fmt::format("{}{:08x}", text, ticket.refresh & 0xffffffffU)};
 }
 
 Change acquire(const Record& base, const AcquireSpec& spec) {

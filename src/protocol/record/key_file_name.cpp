@@ -1,6 +1,7 @@
 #include "protocol/record/key_file_name.hpp"
 
 #include "base/digest.hpp"
+#include "base/text.hpp"
 #include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
@@ -12,17 +13,13 @@ constexpr std::size_t kHeadBytes = 80;
 }  // namespace
 
 std::string key_file_name(std::string_view name) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   constexpr std::size_t kPlainMax = 150;
   std::string out;
   for (const char c : name) {
     if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_') {
       out += c;
     } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out += '%';
-      out += kDigits[byte >> 4U];
-      out += kDigits[byte & 15U];
+      out += '%' + hex_text(std::string_view(&c, 1));
     }
   }
   if (out.size() <= kPlainMax) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "base/invariant.hpp"
 #include "protocol/session/fast_ballot_wait.hpp"
 
@@ -203,7 +204,7 @@ void Attempts::back_off_and_skip_rounds(Instant now) {
 }
 
 std::uint32_t Attempts::backoff_round_trips() const {
-  return std::uint32_t{2} << std::min(conflicts_, kBackOffDoublings);
+  return doubled(2U, conflicts_, kBackOffDoublings);
 }
 
 OpId Attempts::draw_op() {

@@ -61,7 +61,7 @@ refused() {
   refused "a Windows path"
   printf '/\0s\0r\0v\0' >"$DEXLOCK_CONF/remote_path"
   run --separate-stderr within 60 get-lock x 600 0 15
-  refused "remote_path" "is saved as UTF-16; save it as UTF-8"
+  refused "remote_path" "contains NUL bytes, so it is not UTF-8 text; save it as UTF-8, not UTF-16"
 }
 
 @test "a store that older versions made elsewhere: both places are named, nobody else gets its locks, and they can be moved" {

@@ -6,9 +6,11 @@ namespace dexlock::json_text_test {
 namespace {
 
 TEST(JsonText, EscapesWhatMustBe) {
-  EXPECT_EQ(json_string("a\"b\\c\n\t\x1b\x7f"), R"("a\"b\\c\n\u0009\u001b\u007f")");
-  EXPECT_EQ(json_string("\xc2\x9b\xc3\xa9"), "\"\\u009b\xc3\xa9\"");
-  EXPECT_EQ(json_string("\xff"), "\"\xef\xbf\xbd\"");
+  EXPECT_EQ(json_string("a\"b\\c\n\t\x1b\x7f"), R"("a\"b\\c\n\t\u001b\u007f")");
+  EXPECT_EQ(json_string("\xc3\xa9"), "\"\xc3\xa9\"");
+  EXPECT_EQ(json_string("\xc2\x9b\xc3\xa9"), R"("\u009b\u00e9")");
+  EXPECT_EQ(json_string("\xe2\x80\xa8\xe2\x80\xa9"), R"("\u2028\u2029")");
+  EXPECT_EQ(json_string("\xff"), R"("\ufffd")");
   EXPECT_EQ(json_string(std::string_view("\0", 1)), R"("\u0000")");
 }
 

@@ -111,7 +111,9 @@ TEST(ConfigText, InUtf16IsRefusedWithTheCure) {
   for (const auto bytes : {"\xff\xfe/\0s\0"sv, "\xfe\xff\0/\0s"sv, "s\0001\0"sv, "\0s\0001"sv}) {
     const auto text = config_text("some/file", bytes);
     ASSERT_FALSE(text);
-    EXPECT_EQ(text.error().text, "\"some/file\": is saved as UTF-16; save it as UTF-8");
+    EXPECT_EQ(text.error().text,
+              "\"some/file\": contains NUL bytes, so it is not UTF-8 text; "
+              "save it as UTF-8, not UTF-16");
   }
 }
 

@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "client/backends/cas/cas_moves.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
@@ -652,7 +653,7 @@ void CasLock::conclude(Plan&& plan) {
 void CasLock::retry() {
   const std::string tried = known_ ? known_->version : "";
   bool leaves_queue = false;
-  std::uint32_t paused_attempts = 1U << std::min(conflicts_ + 1, kBackoffDoublings);
+  std::uint32_t paused_attempts = doubled(1U, conflicts_ + 1, kBackoffDoublings);
   for (const Asked& asked : batch_) {
     if (const auto position =
             known_ ? leaving_position(asked.request, known_->lock, place_.client.mailbox)

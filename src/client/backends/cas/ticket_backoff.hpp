@@ -13,6 +13,7 @@
 #include <map>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "client/engine/runtime.hpp"
 #include "protocol/paxos/message.hpp"
 
@@ -28,10 +29,9 @@ class TicketBackoff {
 
   // `delay` is how long the attempt took. The pause is shorter than `limit`.
   void on_lost_race(std::chrono::nanoseconds delay, std::chrono::milliseconds limit) {
-    losses_ = std::min(losses_ + 1, kDoublingsMax);
     const auto unit = std::chrono::ceil<std::chrono::milliseconds>(2 * delay) + kShortestUnit;
     const auto longest = std::min<std::chrono::milliseconds>(
-        {unit * (1U << losses_), kLongestPause, std::max(limit, kShortestUnit)});
+        {doubled(unit, ++losses_, kDoublingsMax), kLongestPause, std::max(limit, kShortestUnit)});
     is_paused_ = true;
     end_.set_after(std::chrono::milliseconds(runtime_.random_number() %
                                              static_cast<std::uint64_t>(longest.count())));

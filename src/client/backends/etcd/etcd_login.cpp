@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/backoff.hpp"
 #include "client/backends/etcd/etcd_calls.hpp"
 #include "client/engine/timer.hpp"
 #include "os/alive.hpp"
@@ -155,7 +156,7 @@ void EtcdLogin::request_token(std::size_t endpoint, EtcdHandler<std::string> han
       has_added_login_ = false;
     }
     at.open = std::make_unique<Attempt>(*this, endpoint, std::move(*service),
-                                        kEtcdLoginLimit * (1U << at.failures));
+                                        doubled(kEtcdLoginLimit, at.failures, kEtcdLoginDoublings));
   }
   at.handlers.push_back(std::move(handler));
 }
@@ -196,12 +197,12 @@ void EtcdLogin::on_outcome(std::size_t endpoint, const Outcome& outcome,
     return;
   }
   // A quick failure, such as a refused connection, has cost etcd little.
-  const auto longest = std::min<SteadyTime::duration>(
-      std::max<SteadyTime::duration>(kEtcdPause, took / 4) * (1U << at.failures),
-      kEtcdLoginPauseMax);
+  const auto longest =
+      std::min<SteadyTime::duration>(doubled(std::max<SteadyTime::duration>(kEtcdPause, took / 4),
+                                             at.failures++, kEtcdLoginDoublings),
+                                     kEtcdLoginPauseMax);
   const auto percent = static_cast<int>(50 + runtime_.random_number() % 50);
   at.paused_until = runtime_.steady_now() + longest * percent / 100;
-  at.failures = std::min(at.failures + 1, kEtcdLoginDoublings);
   at.error = outcome.error();
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.hpp"
 #include "client/backends/etcd/rules/etcd_acceptor.hpp"
 #include "protocol/record/record.hpp"
 
@@ -145,7 +146,7 @@ void EtcdWatcher::on_news(const EtcdNews& news) {
   const bool strange = news.kind == EtcdNews::Kind::changed && !calls_.is_credible(news);
   if (news.kind == EtcdNews::Kind::over || strange) {
     const std::size_t ended = endpoint_;
-    reopen(kEtcdFirstReopen * (1U << std::min(failures_++, kEtcdReopenDoublings)));
+    reopen(doubled(kEtcdFirstReopen, failures_++, kEtcdReopenDoublings));
     calls_.leave(ended);
     return;
   }

@@ -62,19 +62,9 @@ std::unexpected<Error> bad_sshopt(std::string_view word, std::string_view reason
 }
 
 std::vector<std::string> ssh_program() {
-  std::vector<std::string> words;
   const char* const named = std::getenv("DEXLOCK_SSH");
-  std::string_view rest = named == nullptr ? "" : named;
-  while (true) {
-    const std::size_t begin = rest.find_first_not_of(kBlanks);
-    if (begin == std::string_view::npos) {
-      break;
-    }
-    rest.remove_prefix(begin);
-    const std::string_view word = rest.substr(0, rest.find_first_of(kBlanks));
-    words.emplace_back(word);
-    rest.remove_prefix(word.size());
-  }
+  const auto parts = split_words(named == nullptr ? "" : named, kBlanks);
+  std::vector<std::string> words(parts.begin(), parts.end());
   if (words.empty()) {
     words.emplace_back("ssh");
   }

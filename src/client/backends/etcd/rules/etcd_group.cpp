@@ -1,17 +1,12 @@
 #include "client/backends/etcd/rules/etcd_group.hpp"
 
+#include <fmt/format.h>
+
 #include "base/fields.hpp"
 
 namespace dexlock {
 
-std::string cluster_text(std::uint64_t cluster) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) {
-    text += kDigits[(cluster >> static_cast<unsigned>(shift)) & 15U];
-  }
-  return text;
-}
+std::string cluster_text(std::uint64_t cluster) { return fmt::format("{:016x}", cluster); }
 
 std::string etcd_group_text(const EtcdGroup& group) {
   std::string text = "1 " + group.incarnation + ' ' + group.cluster;

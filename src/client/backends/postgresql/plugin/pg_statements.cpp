@@ -1,5 +1,7 @@
 #include "client/backends/postgresql/plugin/pg_statements.hpp"
 
+#include <fmt/format.h>
+
 #include <cstdlib>
 #include <string_view>
 #include <utility>
@@ -47,13 +49,7 @@ std::string pg_write_conditions() {
          "'')";
 }
 
-std::string pg_wal_prefix(std::uint32_t timeline) {
-  std::string digits(8, '0');
-  for (auto digit = digits.rbegin(); timeline != 0; ++digit, timeline /= 16) {
-    *digit = std::string_view("0123456789ABCDEF")[timeline % 16];
-  }
-  return digits;
-}
+std::string pg_wal_prefix(std::uint32_t timeline) { return fmt::format("{:08X}", timeline); }
 
 std::string pg_read_text(const std::string& table, bool is_root) {
   const std::string columns = std::string("SELECT t.version, t.value, ") + kTimeline;
