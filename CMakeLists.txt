@@ -12,13 +12,8 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 # With a preset or -DCMAKE_UNITY_BUILD=ON. Half of the work with the usual 8 would be reading the same headers again.
-# The larger batches need up to 3 GB for each compiler.
-cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
-if(megabytes GREATER 7000)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 104)
-else()
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
-endif()
+# With this size, no compiler needs more than 1.5 GB.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 48)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
 # As a part of another project (FetchContent, add_subdirectory) it is only the library and its plugins.
@@ -26,7 +21,6 @@ if(PROJECT_IS_TOP_LEVEL)
   include(DexlockOptions)
   include(GNUInstallDirs)
 else()
-  set(DEXLOCK_FMT fmt::fmt-header-only)
   foreach(store ETCD KUBERNETES POSTGRESQL)
     if(NOT DEFINED DEXLOCK_${store})
       set(DEXLOCK_${store} AUTO)

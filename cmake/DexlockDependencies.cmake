@@ -2,7 +2,7 @@
 #
 # Besides imported targets, this file sets:
 #   DEXLOCK_DEPENDENCY_INCLUDES   the include directories of the libraries that have no target
-#   LMDB_LIBRARY
+#   LMDB_LIBRARY, MD_LIBRARY
 #   DEXLOCK_ABSEIL_TIME           the libraries that read the time zone database
 #   URING_LIBRARY                 empty in a build without liburing
 #   DEXLOCK_HAS_ETCD              true if the plugin for etcd is built
@@ -90,15 +90,11 @@ if(DEXLOCK_BOOST_INCLUDE)
   endif()
 endif()
 
-if(NOT TARGET ${DEXLOCK_FMT})  # A project that includes dex-lock may have its own fmt.
-  find_package(fmt QUIET)
-endif()
-if(NOT TARGET ${DEXLOCK_FMT} AND DEXLOCK_FMT STREQUAL fmt::fmt-header-only)
-  dexlock_needs_header(DEXLOCK_FMT_INCLUDE fmt/format.h fmt libfmt-dev)
-  add_library(fmt::fmt-header-only INTERFACE IMPORTED)
-  target_compile_definitions(fmt::fmt-header-only INTERFACE FMT_HEADER_ONLY=1)
-elseif(NOT TARGET ${DEXLOCK_FMT})
-  dexlock_lacks(fmt libfmt-dev)
+# src/base/format compiles fmt from its headers. A project that includes dex-lock may have its own copy of them.
+if(TARGET fmt::fmt-header-only)
+  list(APPEND DEXLOCK_DEPENDENCY_INCLUDES $<TARGET_PROPERTY:fmt::fmt-header-only,INTERFACE_INCLUDE_DIRECTORIES>)
+else()
+  dexlock_needs_header(DEXLOCK_FMT_INCLUDE fmt/format-inl.h fmt libfmt-dev HINTS ${inherited_includes})
 endif()
 
 dexlock_needs_header(XXHASH_INCLUDE xxhash.h xxHash libxxhash-dev)
@@ -120,6 +116,13 @@ if(LMDB_LIBRARY)
   dexlock_needs_header(LMDB_INCLUDE lmdb.h LMDB liblmdb-dev)
 else()
   dexlock_lacks(LMDB liblmdb-dev)
+endif()
+
+find_library(MD_LIBRARY NAMES libmd.a md NO_CACHE)
+if(MD_LIBRARY)
+  dexlock_needs_header(MD_INCLUDE sha2.h libmd libmd-dev)
+else()
+  dexlock_lacks(libmd libmd-dev)
 endif()
 
 set(URING_LIBRARY "")

@@ -53,8 +53,9 @@ set(DEXLOCK_WORLD_HEADERS
   <boost/asio/steady_timer.hpp>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(dexlock_settings INTERFACE -fpch-preprocess)  # lets ccache work with it
-  if(CMAKE_UNITY_BUILD AND PROJECT_IS_TOP_LEVEL)  # The largest units need this gigabyte anyway.
-    target_compile_options(dexlock_settings INTERFACE -pipe --param=ggc-min-heapsize=1048576)
+  if(CMAKE_UNITY_BUILD AND PROJECT_IS_TOP_LEVEL)
+    # The compiler collects garbage rarely while its heap is small, and often enough afterward to stay below 1.5 GB.
+    target_compile_options(dexlock_settings INTERFACE -pipe --param=ggc-min-heapsize=524288 --param=ggc-min-expand=30)
   endif()
 else()
   target_compile_options(dexlock_settings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # so does this
@@ -66,7 +67,6 @@ function(dexlock_reuse_sanitized_headers)
   if(DEXLOCK_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
     foreach(target ${ARGN})
       target_compile_options(${target} PRIVATE -O0)
-      target_link_libraries(${target} PRIVATE ${DEXLOCK_FMT})
       target_precompile_headers(${target} REUSE_FROM dexlock_os)
     endforeach()
   endif()

@@ -12,12 +12,6 @@ set(DEXLOCK_POSTGRESQL AUTO CACHE STRING "Build the adapter for PostgreSQL (need
 set(DEXLOCK_KUBERNETES AUTO CACHE STRING "Build the adapter for Kubernetes (needs libyaml): ON, OFF, AUTO")
 option(DEXLOCK_WERROR "Treat warnings as errors" OFF)
 set(DEXLOCK_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined")
-set(DEXLOCK_FMT fmt::fmt-header-only CACHE STRING "fmt::fmt is quicker to build, and a command starts later")
-if(DEXLOCK_TESTS)
-  set(DEXLOCK_FMT fmt::fmt)
-endif()
-# Scripts for earlier versions may still pass this option. Reading it prevents a warning about an unused variable.
-set(ignored "${DEXLOCK_SMALL}")
 
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)

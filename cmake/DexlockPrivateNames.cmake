@@ -1,17 +1,14 @@
-# Compiles the header-only dependencies under names of our own. Otherwise the linker would merge their inline functions with
+# Compiles Boost and fmt under names of our own. Otherwise the linker would merge their inline functions with
 # those of a program that uses another version or other settings, and that program would crash. Unlike editing the finished
 # archive, renaming with the preprocessor works with every linker and with link-time optimization.
 #
 # The public headers must therefore never declare a compiled function with a type from these libraries.
 # tests/cli/library_guest.bats finds names that are missing here.
-set(private_names boost
+set(private_names boost fmt
   # Asio declares these outside its namespace.
   boost_asio_detail_posix_thread_function boost_asio_signal_handler
   boost_asio_handler_alloc_helpers boost_asio_handler_cont_helpers boost_asio_handler_invoke_helpers
   boost_asio_execution_execute_fn boost_asio_prefer_fn boost_asio_query_fn boost_asio_require_fn)
-if(DEXLOCK_FMT STREQUAL fmt::fmt-header-only)  # The compiled fmt is an ordinary dependency, which programs link too.
-  list(APPEND private_names fmt)
-endif()
 foreach(name ${private_names})
   target_compile_definitions(dexlock_settings INTERFACE ${name}=dexlock_${name})
 endforeach()

@@ -9,7 +9,7 @@ endfunction()
 find_program(DEXLOCK_CLANG NAMES clang++-19 clang++-20 clang++-21 clang++ VALIDATOR dexlock_check_clang)
 if(NOT DEXLOCK_CLANG)
   message(FATAL_ERROR "This preset needs clang 19 or later. Install it, or name it with -DDEXLOCK_CLANG=PATH. "
-                      "On Debian, `packaging/install-packages quick` installs it.")
+                      "On Debian, `packaging/install-packages test` installs it.")
 endif()
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES DEXLOCK_CLANG)
 set(CMAKE_CXX_COMPILER ${DEXLOCK_CLANG})

@@ -1,9 +1,10 @@
 # The libraries, from the bottom layer to the top one. docs/internals/design.md explains the layers.
-dexlock_folder(base PURE)
+dexlock_folder(base PURE EXCEPT format USES dexlock_format ${MD_LIBRARY})
+dexlock_folder(format PURE IN base/format)
 dexlock_folder(protocol PURE USES dexlock_base)
 dexlock_folder(platform IN os/platform USES dexlock_base ${URING_LIBRARY} Threads::Threads)
-dexlock_folder(os EXCEPT platform USES dexlock_platform ${DEXLOCK_FMT} ${CMAKE_DL_LIBS})
-dexlock_folder(tls IN net/tls USES ${DEXLOCK_FMT} OpenSSL::SSL)
+dexlock_folder(os EXCEPT platform USES dexlock_platform ${CMAKE_DL_LIBS})
+dexlock_folder(tls IN net/tls USES dexlock_format OpenSSL::SSL)
 dexlock_folder(http IN net/http USES dexlock_tls)
 dexlock_folder(net EXCEPT "(tls|http)" USES dexlock_os)
 dexlock_folder(store USES dexlock_os dexlock_protocol ${LMDB_LIBRARY})
@@ -75,7 +76,7 @@ if(DEXLOCK_SANITIZE)
   dexlock_reuse_sanitized_headers(${plugin_targets})
   set_property(TARGET dexlock_tls dexlock_http PROPERTY DISABLE_PRECOMPILE_HEADERS OFF)
   set_property(TARGET ${plugin_targets} APPEND PROPERTY COMPILE_OPTIONS ${DEXLOCK_UNFUZZED})
-  # Plain ./test uses no external store, so the sanitized program does not depend on their plugins.
+  # The unit tests use no external store, so the sanitized program does not depend on their plugins.
   add_custom_target(plugins)
   add_dependencies(plugins ${plugin_targets})
   list(FILTER plugin_targets INCLUDE REGEX tls)

@@ -21,12 +21,12 @@ function(gtest_program name label directory seconds)
     target_compile_options(${program} PRIVATE -O0)
     target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
   endif()
-  if(DEXLOCK_SANITIZE)
+  if(DEXLOCK_SANITIZE OR (CMAKE_UNITY_BUILD AND label STREQUAL "unit"))
     set(long)
     if(name STREQUAL "client")
       set(long LONG 5400)  # With DEXLOCK_LONG, the login model runs 1,500 simulations.
     endif()
-    # A program with sanitizers takes longer to start than most tests take to run, so the tests share one process.
+    # A program takes longer to start than most tests take to run, so the tests share one process.
     planned_test(${label}.${name} ${label} 900 ${long} COMMAND $<TARGET_FILE:${program}> FILES ${sources})
   else()
     planned_gtests(${label}.${name} ${label} ${seconds} ${program}
@@ -41,7 +41,7 @@ function(unit_tests_of layer)
 endfunction()
 
 add_library(dexlock_test_settings INTERFACE)
-target_link_libraries(dexlock_test_settings INTERFACE dexlock_settings GTest::gmock ${DEXLOCK_FMT})
+target_link_libraries(dexlock_test_settings INTERFACE dexlock_settings GTest::gmock dexlock_format)
 target_include_directories(dexlock_test_settings INTERFACE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/unit)
 target_compile_options(dexlock_test_settings INTERFACE ${DEXLOCK_UNFUZZED})
 
@@ -61,11 +61,11 @@ target_precompile_headers(dexlock_test_headers PRIVATE ${headers})
 
 # A plugin exports no functions, so the unit tests and the fuzzer compile these parts of the S3 adapter again.
 set(sources aws_login.cpp aws_profile.cpp aws_sources.cpp aws_variables.cpp s3_findings.cpp s3_reason.cpp s3_request.cpp
-            s3_response.cpp)
+            s3_response.cpp s3_xml.cpp)
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/client/backends/s3/plugin/)
 add_library(dexlock_test_aws STATIC EXCLUDE_FROM_ALL ${sources})
 target_compile_options(dexlock_test_aws PRIVATE -O0)
-target_link_libraries(dexlock_test_aws PRIVATE dexlock_settings ${DEXLOCK_FMT} OpenSSL::Crypto)
+target_link_libraries(dexlock_test_aws PRIVATE dexlock_settings dexlock_format OpenSSL::Crypto)
 dexlock_reuse_sanitized_headers(dexlock_test_aws)
 
 if(DEXLOCK_UNIT_TESTS)
@@ -138,7 +138,7 @@ planned_test(conformance.tools_in_other_shells conformance 1200
              COMMAND $<TARGET_FILE:conformance_tests> --gtest_filter=${tools_in_other_shells})
 
 # With DEXLOCK_LONG, these tests include large cases, and those in `package` build the project again.
-set(much_longer groups.reconfigure_large groups.prune released.jobs cli.schedule cli.script_owners cli.parallel_jobs
+set(much_longer groups.reconfigure_large groups.prune cli.schedule cli.script_owners cli.parallel_jobs
     shell_client.direct_mode)
 
 # bats_tests(FOLDER SECONDS) adds a test for each tests/FOLDER/*.bats. Its label is the last part of FOLDER.
@@ -152,10 +152,10 @@ function(bats_tests folder seconds)
     if(name IN_LIST much_longer OR label STREQUAL "package")
       set(long LONG 5400)
     endif()
-    # In the other sanitized parts, only the findings of the sanitizers count.
+    # In the other tests of sanitized programs, only the findings of the sanitizers count.
     set(strict)
     read_plan(${name})
-    if(DEXLOCK_SANITIZE AND "ci:sanitizers" IN_LIST parts)
+    if(DEXLOCK_SANITIZE AND "plain:main" IN_LIST parts)
       set(strict DEXLOCK_SANITIZED=strict)
     endif()
     planned_test(${name} ${label} ${seconds} ${long} COMMAND ${file} FILES ${file} ENVIRONMENT ${strict})
@@ -283,7 +283,7 @@ foreach(case register-retry register-twice register-three sticky fast-again sing
 endforeach()
 planned_test(sim.restored_faults_apply sim 300 COMMAND ${PROJECT_SOURCE_DIR}/sim/restored-faults/run --check)
 if(NOT DEXLOCK_SANITIZE)
-  # These test the checkers of the simulator and of the exhaustive search. CI runs only sim.planted, which is faster.
+  # These test the checkers of the simulator and of the exhaustive search.
   planned_test(sim.injected_bugs sim 1500 COMMAND $<TARGET_FILE:sim_tests> --gtest_filter=${injected_bugs})
 endif()
 

@@ -17,12 +17,11 @@ locks_with_own_asio() {
   grep -q '^token 1 ' own_asio.out
 }
 
-# Asio's objects named static_instance are empty, so sharing them is harmless. The names of fmt are shared on purpose if
-# the files link to the compiled fmt. nlohmann-json puts its version and settings into its own names.
+# Asio's objects named static_instance are empty, so sharing them is harmless. nlohmann-json puts its version and settings
+# into its own names.
 has_private_names() {
-  local names='boost|asio|XXH'
+  local names='boost|asio|XXH|3fmt'
   nm --extern-only --portability "$@" >symbols
   grep -q dexlock_boost symbols
-  grep -q '^_ZN3fmt.* U' symbols || names+='|3fmt'
   ! grep -vE 'dexlock|_fn15static_instance' symbols | grep -E "$names"
 }

@@ -16,22 +16,22 @@ configure() {
     -DDEXLOCK_TESTS=ON -DDEXLOCK_{ETCD,KUBERNETES,POSTGRESQL}=ON
   [ "$(grep -c 'CMake Error' <<<"$output")" -eq 1 ]
   local package report=${output#*CMake Error}
-  for package in libabsl-dev libboost-dev libfmt-dev libxxhash-dev libssl-dev liblmdb-dev nlohmann-json3-dev libcli11-dev \
-    libprotobuf-dev libpq-dev libyaml-dev libgtest-dev libgmock-dev "install-packages quick"; do
+  for package in libabsl-dev libboost-dev libfmt-dev libxxhash-dev libssl-dev liblmdb-dev libmd-dev nlohmann-json3-dev \
+    libcli11-dev libprotobuf-dev libpq-dev libyaml-dev libgtest-dev libgmock-dev "install-packages quick"; do
     [[ $report == *"$package"* ]]
   done
   [[ $output == *"will not use io_uring"* && $report != *liburing* ]]
 }
 
-@test "liburing is optional, and DEXLOCK_SMALL is ignored without a warning" {
-  run -0 configure -DDEXLOCK_URING=OFF -DDEXLOCK_SMALL=ON
+@test "liburing is optional" {
+  run -0 configure -DDEXLOCK_URING=OFF
   [[ $output != *Warning* ]]
   grep -q '/no_uring\.cpp' "$BUILD/build.ninja"
   run -1 grep -E 'liburing|-luring|/uring\.cpp' "$BUILD/build.ninja" "$BUILD/packaging/library/dexlock.pc"
 }
 
 @test "the package lint finds a library, a header and a program that the list lacks" {
-  run -0 configure -DDEXLOCK_TESTS=ON -DDEXLOCK_SANITIZE=address
+  run -0 configure -DDEXLOCK_TESTS=ON
   local package copy=$BATS_TEST_TMPDIR/copy
   run "$TOP/tests/lint/packages" "$TOP" "$BUILD"
   [ "$status" -ne 77 ] || skip "this machine builds with other tools than the listed ones"

@@ -13,7 +13,7 @@ setup_file() {
   INSTALLED=$BATS_FILE_TMPDIR/installed
   export TOP INSTALLED
   local build=${DEXLOCK_BIN%/bin}-shared part
-  cmake -S "$TOP" -B "$build" --preset ci -DBUILD_SHARED_LIBS=ON -DDEXLOCK_TESTS=OFF -DDEXLOCK_FMT=fmt::fmt \
+  cmake -S "$TOP" -B "$build" --preset ci -DBUILD_SHARED_LIBS=ON -DDEXLOCK_TESTS=OFF \
     -DDEXLOCK_{ETCD,KUBERNETES,POSTGRESQL}=OFF
   cmake --build "$build" --parallel 2 --target dexlock dexlock_tls_plugin dexlock_s3_plugin
   for part in src packaging/library; do
