@@ -3,8 +3,11 @@
 #include <CLI/CLI.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <chrono>
 #include <iterator>
+#include <optional>
 #include <string_view>
 
 #include "cli/args/parse.hpp"
@@ -19,14 +22,21 @@ namespace {
 
 constexpr std::chrono::seconds kPatience{10};  // the page takes up to three, whatever the disk does
 
-// All that the server sends; nothing if it does not answer.
+using HealthReply = boost::beast::http::response<boost::beast::http::string_body>;
+
+// Returns no value unless the server sends a complete reply in time.
 template <typename Protocol, typename... Place>
-std::string reply_from(std::string_view path, const Place&... place) {
+std::optional<HealthReply> reply_from(std::string_view path, const Place&... place) {
   boost::asio::basic_socket_iostream<Protocol> page;
   page.expires_after(kPatience);
   page.connect(place...);
   page << "GET " << path << " HTTP/1.0\r\n\r\n" << std::flush;
-  return {std::istreambuf_iterator<char>(page), {}};
+  const std::string bytes{std::istreambuf_iterator<char>(page), {}};
+  boost::beast::http::response_parser<boost::beast::http::string_body> parser;
+  parser.eager(true);
+  boost::system::error_code error;
+  parser.put(boost::asio::buffer(bytes), error);
+  return !error && parser.is_done() ? std::optional(parser.release()) : std::nullopt;
 }
 
 }  // namespace
@@ -60,21 +70,18 @@ int health_command(std::span<const std::string> words) {
     return failed_by(address.error());
   }
   const std::string_view path = live ? "/live" : "/health";
-  const std::string reply =
+  const auto reply =
       address->kind == SocketAddress::Kind::unix_socket
           ? reply_from<boost::asio::local::stream_protocol>(
                 path, boost::asio::local::stream_protocol::endpoint(address->path))
           : reply_from<boost::asio::ip::tcp>(path, address->host, std::to_string(address->port));
-  constexpr std::string_view kHeaderEnd = "\r\n\r\n";
-  const std::size_t header = reply.find(kHeaderEnd);
-  if (!reply.starts_with("HTTP/1.") || header == std::string::npos) {
+  if (!reply) {
     complain("no lock server answers at " + where +
              "; check that the server is running and was started with --metrics");
     return static_cast<int>(ExitStatus::not_held);
   }
-  const int printed = print(shown_lines(reply.substr(header + kHeaderEnd.size())));
-  return reply.substr(0, header).contains(" 200 ") ? printed
-                                                   : static_cast<int>(ExitStatus::not_held);
+  const int printed = print(shown_lines(reply->body()));
+  return reply->result_int() == 200 ? printed : static_cast<int>(ExitStatus::not_held);
 }
 
 }  // namespace dexlock
