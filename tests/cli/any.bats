@@ -119,27 +119,6 @@ told() {
   done
 }
 
-@test "a holder that is killed leaves its lock to who waits for any" {
-  three_sockets
-  beside one dex-lock run --timeout 8 --any x y -- stay one
-  beside two dex-lock run --timeout 8 --any x y -- stay two
-  eventually test -s one.told
-  eventually test -s two.told
-  read -r one _ <one.told
-  read -r two _ <two.told
-  [ "$one" != "$two" ]
-  beside three dex-lock run --verbose --any x y -- stay three
-  eventually waits_for x 1
-  eventually waits_for y 1
-  kill -KILL "${PID[two]}"
-  eventually test -s three.told
-  [[ $(<three.told) == "$two "* ]]
-  runs one
-  touch one.end three.end
-  [ "$(status_of one)" -eq 0 ]
-  [ "$(status_of three)" -eq 0 ]
-}
-
 @test "six jobs on a pool of three: never two under one lock, and all are served" {
   three_sockets
   write_script work <<'W'

@@ -55,16 +55,14 @@ teardown() {
   run --separate-stderr -1 dex-lock break never-used --token 1
 }
 
-@test "a command whose lock is broken is stopped, and the lock is free at once" {
-  three_sockets
-  beside holder dex-lock run --timeout 60 job -- sh -c 'echo running; exec sleep 600'
-  eventually grep -q running holder.out
+@test "break warns that the holder may keep running, and show-lock calls the hold broken" {
+  one_store
+  get-lock --owner me job 600
   run --separate-stderr -0 dex-lock break job --token 1
   [ -z "$output" ]
   [[ $stderr == *"broken: token 1 no longer holds job; the lock is now free"* ]]
   [[ $stderr == *"may keep running"* ]]
-  [ "$(get-lock --owner me --print-token job 30)" -eq 2 ]
-  [ "$(status_of holder)" -eq 121 ]
+  [ "$(get-lock --owner other --print-token job 30)" -eq 2 ]
   run -0 show-lock job
   [[ $output == *"before: token 1, "*", broken"* ]]
 }

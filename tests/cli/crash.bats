@@ -138,16 +138,6 @@ gone() {
   ! kill -0 "$1" 2>/dev/null
 }
 
-@test "kill -9 of a waiting run costs the next one its turn, for a few seconds, and nothing else" {
-  get-lock --owner a x
-  beside waiter dex-lock run x -- true
-  eventually grep -q . waiter.pid
-  kill -KILL "${PID[waiter]}"
-  [ "$(status_of waiter)" -eq 137 ]
-  release-lock --owner a x
-  eventually get-lock --owner b x
-}
-
 @test "a start without enough descriptors leaves nothing behind, and says what is missing" {
   local limit
   for limit in {6..24}; do

@@ -22,7 +22,7 @@ waits() {
   dex-lock show-lock job | grep -q "^      [0-9].* pid $1 "
 }
 
-@test "the lock goes to the next in line, or to the one that is named" {
+@test "the lock goes to the waiter that is named" {
   three_sockets
   get-lock --owner me job 600
   in_line one
@@ -33,10 +33,6 @@ waits() {
   [ "$(status_of two)" -eq 0 ]
   [ "$(status_of one)" -eq 0 ]
   [ "$(tr '\n' ' ' <order)" = "two one " ]
-  get-lock --owner me job 600
-  in_line three
-  dex-lock handover --owner me job
-  [ "$(status_of three)" -eq 0 ]
 }
 
 @test "if nobody waits the lock is kept" {

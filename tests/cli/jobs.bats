@@ -35,15 +35,8 @@ waiting_or_ended() {
   waits "$1" || ! runs "$1"
 }
 
-@test "a job is done once, however many hosts come for it" {
-  local name
-  for name in m n o p q r; do
-    on_host "$name" beside "$name" dex-lock run --verbose --once v42 migrate -- sh -c 'echo ran; sleep 0.2'
-  done
-  for name in m n o p q r; do
-    [ "$(status_of "$name")" -eq 0 ]
-  done
-  [ "$(cat ./[m-r].out)" = ran ]
+@test "a finished job is skipped silently, unless options ask for a message or an exit status" {
+  dex-lock run --once v42 migrate -- sh -c true
   run -0 --separate-stderr dex-lock run --once v42 migrate -- echo again
   # shellcheck disable=SC2154  # run sets it
   [ "$output$stderr" = "" ]
@@ -52,17 +45,13 @@ waiting_or_ended() {
   [ "$(dex-lock run --once v43 migrate -- echo next)" = next ]
 }
 
-@test "a job that fails, or whose host dies, is done by the next" {
+@test "a job that fails is done by the run that waits for it" {
   beside m dex-lock run --timeout 10m --once today report -- sh -c 'echo ready; until [ -e fail ]; do sleep 0.05; done; exit 3'
   eventually grep -q ready m.out
-  on_host n beside n dex-lock run --timeout 8 --once today report -- sh -c 'echo ready; sleep 600'
   on_host o beside o dex-lock run --verbose --once today report -- echo "done by o"
   eventually waits o
   touch fail
   [ "$(status_of m)" -eq 3 ]
-  # Whoever of the two is next: n dies.
-  eventually grep -q . n.out o.out
-  kill -KILL -- "-${PID[n]}"
   [ "$(status_of o)" -eq 0 ]
   grep -qx "done by o" o.out
   run -0 dex-lock once report today

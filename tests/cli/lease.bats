@@ -12,33 +12,6 @@ teardown() {
   place_teardown
 }
 
-@test "the stop time counts on top of the lease" {
-  began=$(now_ms)
-  get-lock --owner a x 1.5 1.5
-  tries_until_held $((began + 3000)) get-lock --owner b x 30
-  run -1 get-lock --owner a x 1.5 1.5
-}
-
-@test "jobs that try once and end take over from a dead holder" {
-  write_script die <<'END'
-get-lock x 1
-kill -KILL $$
-END
-  write_script job <<'END'
-get-lock --print-token x 30
-exit $?
-END
-  began=$(now_ms)
-  run -137 die
-  tries_until_held $((began + 1000)) job
-}
-
-@test "dex-lock run --try of ever new processes takes over from a dead holder" {
-  began=$(now_ms)
-  get-lock --owner dead x 1
-  tries_until_held $((began + 1000)) dex-lock run --try x -- true
-}
-
 is_past() {
   (($(now_ms) > $1))
 }

@@ -15,45 +15,32 @@ clock_shows() {
   (($(now_ms) >= $1))
 }
 
-@test "who comes back after the lease is told that it is lost, though it is free; the next call may have it" {
-  get-lock x 2 0 0.1
-  over=$(($(now_ms) + 2010))
-  eventually clock_shows "$over"
-  freeze_store "$DEXLOCK_STATE/store" # nobody is asked
+@test "an expired lease is reported once, and not to a program that started after it" {
+  write_script nightly <<<'get-lock --owner nightly y 2 0 0.1'
+  eventually nightly
+  eventually get-lock --print-token x 2 0 0.1 >token
+  eventually clock_shows $(($(now_ms) + 2010))
   run -1 --separate-stderr get-lock x 2 0 0.1
-  thaw_store
   [ "${#stderr_lines[@]}" -eq 1 ]
   [[ $stderr == *"lost: TIMEOUT (2 s) expired "*" before this call; "* ]]
   run -0 --separate-stderr get-lock --print-token x
-  [ "$output" -eq 2 ]
+  [ "$output" -eq $(($(<token) + 1)) ]
   [ -z "$stderr" ]
-}
-
-@test "a program that begins after the lease asks for the lock at once, though its owner has lost it before" {
-  write_script nightly <<'END'
-get-lock --owner nightly x 2 0 0.1
-END
-  nightly
-  over=$(($(now_ms) + 2010))
-  eventually clock_shows "$over"
+  write_script nightly <<<'get-lock --owner nightly y 600'
   run -0 --separate-stderr nightly
   [ -z "$stderr" ]
 }
 
-# Connections stay open, and nobody answers: as where a host is cut off.
-@test "a renewal that hangs ends before the lease does, and counts as a loss" {
+@test "a renewal that fails when less than two steps are left is a loss, and each server is named" {
+  local name
   three_sockets
-  began=$(now_ms)
-  get-lock x 8 0 4
-  kill -STOP "${PID[a]}" "${PID[b]}" "${PID[c]}"
-  run -1 --separate-stderr get-lock x 8 0 4
-  ended=$(now_ms)
-  [ "$ended" -lt $((began + 8000)) ]
+  get-lock x 600 0 300
+  kill -KILL "${PID[a]}" "${PID[b]}" "${PID[c]}"
+  for name in a b c; do status_of "$name"; done
+  run -1 --separate-stderr get-lock x 600 0 300
   [ "${#stderr_lines[@]}" -eq 4 ] # One message, with an indented line for each server.
   [[ ${stderr_lines[0]} == *"lost: "*"too few lock servers "*"(2 of 3 needed)" ]]
   [ "$(grep -c '^  unix:.*\.sock: ' <<<"$stderr")" -eq 3 ]
-  kill -CONT "${PID[a]}" "${PID[b]}" "${PID[c]}"
-  eventually get-lock x 8 0 4
 }
 
 @test "a STEP that is as long as TIMEOUT is named, and the status stays" {

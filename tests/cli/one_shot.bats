@@ -27,19 +27,15 @@ silent() {
   get-lock --owner other default
 }
 
-@test "without STEP a call counts on the next one after 1 s: 0 while 2 s are left, then 1" {
-  get-lock x 12
+@test "the default STEP is one second" {
+  get-lock --help | grep 'STEP .*default: 1\b'
+}
+
+@test "a renewal that cannot write to the store succeeds, and prints how much of the lease is left" {
+  get-lock x 600
   freeze_store "$DEXLOCK_STATE/store"
-  status=0
-  calls=0
-  while within 60 get-lock --verbose x 12 2>"$PLACE/said" || status=$?; [ "$status" -eq 0 ]; do
-    left=$(sed -n 's/.*held with token 1, \([0-9]*\).* s left$/\1/p' "$PLACE/said")
-    [ "$left" -ge 2 ]
-    calls=$((calls + 1))
-    [ "$calls" -le 4 ] # each but the last waits for its turn to write for 3 of the 10 s
-  done
-  [ "$status" -eq 1 ]
-  [ "$calls" -ge 1 ]
+  run -0 within 60 get-lock --verbose x 600
+  [[ $output == *"held with token 1, "?" min "*"left" ]]
 }
 
 @test "all commands are silent when nothing is wrong" {

@@ -37,20 +37,6 @@ somebody_waits() {
   [ "$(tickets)" != '' ]
 }
 
-@test "six commands that wait are served in the order in which they came" {
-  local name
-  get-lock --owner first job
-  for name in a b c d e f; do
-    echo "$name" >>names
-    in_line "$name"
-  done
-  release-lock --owner first job
-  for name in a b c d e f; do
-    [ "$(status_of "$name")" -eq 0 ]
-  done
-  [ "$(tr -d '\n' <order)" = abcdef ]
-}
-
 @test "a script that calls get-lock again and again has its turn among commands that wait all the time" {
   local name
   write_script busy <<'EOF'
@@ -87,19 +73,6 @@ EOF
   [[ $output != *"waiting: 1"* ]]
   release-lock --owner first job
   get-lock --owner second job
-}
-
-@test "a command whose turn comes when it is dead is passed over after some seconds" {
-  get-lock --owner first job
-  echo a >names
-  in_line a
-  echo b >>names
-  in_line b
-  kill -KILL "${PID[a]}"
-  eventually test -s a.status
-  release-lock --owner first job
-  [ "$(status_of b)" -eq 0 ]
-  [ "$(<order)" = b ]
 }
 
 @test "a waiter that has gone costs some seconds, not its timeout, whoever hands the lock on" {

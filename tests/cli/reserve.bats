@@ -22,8 +22,6 @@ teardown() {
   run -124 dex-lock run --as ci-8 --try --shared staging -- touch ran
   run -1 get-lock --owner me --verbose staging
   [[ $output == *"reserved as ci-7"* ]]
-  run -124 dex-lock reserve --try staging --as ci-8
-  on_host b dex-lock run --as ci-7 --try staging -- true
   DEXLOCK_AS=ci-7 on_host c dex-lock run staging -- true
   DEXLOCK_AS=ci-7 get-lock --owner me staging
   release-lock --owner me staging

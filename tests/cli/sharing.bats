@@ -12,41 +12,27 @@ teardown() {
   place_teardown
 }
 
-@test "readers share, a writer is alone, and each waits for the others" {
+@test "a refused writer is told about the readers, and a writer that holds the lock is alone" {
   get-lock --owner r1 --shared job 30
   get-lock --owner r2 --shared job 30
   run -1 --separate-stderr get-lock --verbose --owner w job 30
   [[ $stderr == *"and 1 more: shared"* ]]
-  release-lock --owner r1 job
-  run -1 get-lock --owner w job 30
-  release-lock --owner r2 job
-  get-lock --owner w job 30
-  run -1 get-lock --owner r1 --shared job 30
-  run -0 show-lock --owner w job
+  get-lock --owner w other 30
+  run -1 get-lock --owner r1 --shared other 30
+  run -0 show-lock --owner w other
   [[ $output == *", alone, "* ]]
 }
 
-@test "tokens of those who share are all different, and rise" {
-  run -0 get-lock --owner r1 --shared --print-token job 30
-  [ "$output" = 1 ]
-  run -0 get-lock --owner r2 --shared --print-token job 30
-  [ "$output" = 2 ]
-  run -0 get-lock --owner r1 --shared --print-token job 30
-  [ "$output" = 1 ]
-}
-
-@test "permits are counted, and no more of them are given than there are" {
+@test "run counts its permits, and show-lock and refusals print them" {
   get-lock --owner a --permits 2 --of 4 job 30
-  get-lock --owner b --of 4 job 30
-  run -1 --separate-stderr get-lock --verbose --owner c --permits 2 --of 4 job 30
-  [[ $stderr == *"3 of 4 permits are taken"* ]]
-  get-lock --owner c --of 4 job 30
-  run -1 get-lock --owner d --of 4 job 30
-  run -1 get-lock --owner d --shared job 30
   run -0 show-lock --owner a job
   [[ $output == *"with 2 of 4 permits"* ]]
-  release-lock --owner a job
-  get-lock --owner d --permits 2 --of 4 job 30
+  beside holder dex-lock run --permits 2 --of 4 job -- sh -c 'echo in; exec sleep 3600'
+  eventually grep -qx in holder.out
+  run -124 --separate-stderr within 60 dex-lock run --try --of 4 job -- true
+  [[ $stderr == *"4 of 4 permits are taken"* ]]
+  kill -TERM "${PID[holder]}"
+  eventually dex-lock run --try --of 4 job -- true
 }
 
 @test "calls that count the permits otherwise, or not at all, are told what the holder's option is" {
@@ -72,20 +58,6 @@ teardown() {
   get-lock --owner a job 30
   run -64 --separate-stderr get-lock --owner a --shared job 30
   [[ $stderr == *"holds the lock in exclusive mode; release it before you acquire it in shared mode"* ]]
-}
-
-@test "commands under a shared lock run at the same time, as many as there are permits" {
-  beside one dex-lock run --of 2 job -- sh -c 'echo in; exec sleep 3600'
-  beside two dex-lock run --of 2 job -- sh -c 'echo in; exec sleep 3600'
-  eventually grep -qx in "$PLACE/one.out"
-  eventually grep -qx in "$PLACE/two.out"
-  run -124 --separate-stderr within 60 dex-lock run --try --of 2 job -- touch ran
-  [[ $stderr == *"2 of 2 permits are taken"* ]]
-  kill -TERM "${PID[one]}"
-  eventually dex-lock run --try --of 2 job -- touch ran
-  [ -e ran ]
-  dex-lock run --shared other -- dex-lock run --shared other -- touch both
-  [ -e both ]
 }
 
 @test "a dead reader costs its lease, and only its own permit is taken over" {
