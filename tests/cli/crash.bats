@@ -72,8 +72,8 @@ acquires_or_is_killed() { # CALL NUMBER
   for call in renameat2 fdatasync pwrite64; do
     for number in 1 2 3; do
       run strace -f -qq -o /dev/null -e trace="$call" \
-        -e inject="$call:signal=KILL:when=$number" get-lock --owner a x 0.3
-      eventually get-lock --owner a x 0.3 0 0.1
+        -e inject="$call:signal=KILL:when=$number" get-lock --owner a x 600
+      eventually get-lock --owner a x 600 0 0.1
       run -0 release-lock --owner a x
     done
   done
@@ -123,7 +123,7 @@ while :; do
   sleep 0.05
 done
 END
-  beside holder dex-lock run --timeout=2 x -- ticks
+  beside holder dex-lock run --timeout=8 x -- ticks
   eventually grep -q tick holder.out
   beside waiter dex-lock run --wait=60 x -- cat ticks.pid
   killed=$(now_ms)

@@ -51,11 +51,11 @@ has_renewed() {
   local began
   serve a --listen "unix:$PLACE/a.sock"
   configured "dir:$PLACE/store-a"
-  beside holder env DEXLOCK_STATE="$PLACE/live" dex-lock run --timeout 4 --stop-timeout 0 job -- \
+  beside holder env DEXLOCK_STATE="$PLACE/live" dex-lock run --timeout 8 --stop-timeout 0 job -- \
     sh -c 'echo works; exec sleep 1d'
   eventually grep -q works holder.out
   began=$(now_ms)
-  eventually is_past $((began + 5000))
+  eventually is_past $((began + 9000))
   configured "unix:$PLACE/a.sock"
   run -124 on_host other within "$PATIENCE" dex-lock run --try job -- echo made
 }

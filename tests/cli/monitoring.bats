@@ -184,7 +184,7 @@ END
 }
 
 after_a_call() { # COMMAND...
-  DEXLOCK_STATE=$(mktemp -d -p "$PLACE") get-lock --owner me job 1 || true
+  DEXLOCK_STATE=$(mktemp -d -p "$PLACE") get-lock --owner me job 600 || true
   "$@"
 }
 

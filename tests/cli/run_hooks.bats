@@ -251,7 +251,7 @@ EOF
   [ "$(status_of holder)" -eq 4 ]
   [ -s told ]
   rm begun
-  beside holder dex-lock run --timeout 3 --wait 60 --min-hold 60 job -- steady
+  beside holder dex-lock run --timeout 8 --wait 60 --min-hold 60 job -- steady
   eventually test -s begun
   kill -KILL "${PID[holder]}"
   eventually ended "$(cat begun)"

@@ -34,7 +34,7 @@ fed() {
 }
 
 @test "when run is killed it is not disarmed" {
-  beside holder "${WITH[@]}" dex-lock run --timeout 4 --watchdog device job -- sleep 1000
+  beside holder "${WITH[@]}" dex-lock run --timeout 8 --watchdog device job -- sleep 1000
   eventually fed
   kill -KILL "${PID[holder]}"
   eventually get-lock --owner me job

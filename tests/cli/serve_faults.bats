@@ -82,7 +82,7 @@ serve_inside() {
   # shellcheck disable=SC2016
   write_script worker <<'W'
 while [ ! -e "$PLACE/end" ]; do
-  dex-lock run --timeout 2 --stop-timeout 0.2 busy -- sh -c 'echo "$DEXLOCK_TOKEN" >>"$PLACE/tokens"'
+  dex-lock run --timeout 8 --stop-timeout 0.2 busy -- sh -c 'echo "$DEXLOCK_TOKEN" >>"$PLACE/tokens"'
 done
 W
   : >tokens
