@@ -199,10 +199,11 @@ END
 echo running
 until [ -e enough ]; do sleep 0.02; done
 END
+  began=$(now_ms)
   beside holder dex-lock run --timeout=5 x -- short
   eventually grep -q running holder.out
   stop_between_writes "${PID[holder]}"
-  tries_until_held 0 get-lock --owner other x
+  tries_until_held $((began + 4800)) get-lock --owner other x
   touch enough
   kill -CONT "${PID[holder]}"
   [ "$(status_of holder)" -eq 121 ]

@@ -54,7 +54,7 @@ resume_stopped() {
     stop_at renameat2 "$number" get-lock --owner a x 1.5
     runs stopped || break
     hits=$((hits + 1))
-    tries_until_held 0 get-lock --owner b x 30 0 0.1
+    eventually get-lock --owner b x 30 0 0.1
     resume_stopped
     [ "$(status_of stopped)" -eq 1 ]
     release-lock --owner b x
@@ -124,10 +124,11 @@ while :; do
 done
 END
   # SIGKILL comes at 96% of the timeout, which leaves a busy machine 400 ms to deliver it.
+  began=$(now_ms)
   beside guardian dex-lock run --timeout=10 x -- ticks
   eventually grep -q tick guardian.out
   stop_between_writes "${PID[guardian]}"
-  tries_until_held 0 get-lock --owner b x 30
+  tries_until_held $((began + 9600)) get-lock --owner b x 30
   run ! kill -0 "$(<ticks.pid)"
   kill -CONT "${PID[guardian]}"
   [ "$(status_of guardian)" -eq 121 ]
@@ -147,7 +148,7 @@ stop_after_start() {
 # bats test_tags=timed
 @test "a command that was killed in time while its run was paused is not reported as late" {
   stop_after_start --timeout=8 --stop-timeout=2 x -- sh -c 'echo ready; exec sleep 600'
-  tries_until_held 0 get-lock --owner b x 30
+  eventually get-lock --owner b x 30
   resume_stopped
   [ "$(status_of stopped)" -eq 121 ]
   grep -q 'the command was killed during the pause' stopped.err
@@ -155,7 +156,7 @@ stop_after_start() {
 
 @test "a command that finished while its run was paused for longer than the lease keeps its exit status" {
   stop_after_start --timeout=8 x -- sh -c 'echo ready; exit 7'
-  tries_until_held 0 get-lock --owner b x 30
+  eventually get-lock --owner b x 30
   resume_stopped
   [ "$(status_of stopped)" -eq 7 ]
 }
@@ -178,7 +179,7 @@ stop_after_start() {
   sentinel=$(pgrep -P "${PID[guardian]}")
   command=$(pgrep -P "$sentinel")
   stop_between_writes "$sentinel" "${PID[guardian]}"
-  tries_until_held 0 get-lock --owner b x 30
+  eventually get-lock --owner b x 30
   touch enough
   eventually has_ended "$command"
   kill -CONT "$sentinel" "${PID[guardian]}"
