@@ -1,4 +1,5 @@
-# The parallel jobs of one script are rivals. Most tests run against both clients and the direct mode, under five shells.
+# The parallel jobs of one script are rivals. Most tests run against both clients and the direct mode, under two shells, or
+# eight in the long run.
 
 bats_require_minimum_version 1.5.0
 # bats file_tags=plain
@@ -9,7 +10,6 @@ load ../lib/script_shells.bash
 
 setup() {
   script_shells_setup
-  [ -n "${DEXLOCK_LONG-}" ] || SHELLS+=(zsh)
 }
 
 teardown() {

@@ -1,4 +1,4 @@
-# How scripts own locks. Every test runs against both clients and the direct mode, under four shells, or eight in the
+# How scripts own locks. Every test runs against both clients and the direct mode, under two shells, or eight in the
 # long run.
 
 bats_require_minimum_version 1.5.0
