@@ -21,15 +21,6 @@ teardown() {
   tokens_increase
 }
 
-@test "reconfigure resets the rounds of a lock that older versions could soon not use" {
-  age_lock 1500000000 a b c
-  run -0 dex-lock reconfigure --yes
-  [[ $output == *"this resets the round numbers"* ]]
-  tokens_increase
-  run -0 dex-lock reconfigure --yes
-  [[ $output == *"nothing to do"* ]]
-}
-
 @test "a lock passes round 2^31, and then survives restarts and a membership change" {
   age_lock $((2 ** 31 - 4)) a b c
   tokens_increase
@@ -42,7 +33,6 @@ teardown() {
   release-lock --owner me busy
   tokens_increase
   run -0 dex-lock doctor --clock-time 0
-  [[ $output != *"round numbers"* ]]
   serve d --listen "unix:$PLACE/d.sock"
   configured unix:"$PLACE"/{a,b,d}.sock
   dex-lock reconfigure --yes

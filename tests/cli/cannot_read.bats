@@ -20,7 +20,6 @@ ROWS=(
   'freeze job'
   'get-lock --owner me free 600'
   'handover --owner me job'
-  'hold --lift frozen'
   'init-lock --owner me job'
   'migrate --to new job'
   'migrate --to new --all'

@@ -125,8 +125,8 @@ faked() {
   says fail clock "ppm.*two holders"
 }
 
-@test "what an old server cannot tell is not measured" {
-  faked
+@test "what a server does not report is not measured" {
+  faked unknown=1
   run -0 within 60 dex-lock doctor --clock-time 0.1
   says warn disk "not measured"
   says warn clock "not measured, because the server did not report its time"

@@ -1,4 +1,4 @@
-# A frozen lock: nobody gets it, its holder keeps it, and unfreezing serves the waiters. `hold` is the old name.
+# A frozen lock: nobody gets it, its holder keeps it, and unfreezing serves the waiters.
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
@@ -125,36 +125,14 @@ dex-lock: warning: lock job has never been used, or was pruned; check its name" 
   [ "$(json 'd["done"], d["reason"], d["holders"]' <<<"$output")" = "(True, None, [])" ]
   run -0 --separate-stderr dex-lock unfreeze job --json
   [ "$(json 'd["format"], d["name"], d["done"]' <<<"$output")" = "(1, 'job', True)" ]
+  dex-lock freeze job
+  run -0 --separate-stderr dex-lock unfreeze job --force --json
+  [ "$(json 'd["done"], d["reason"]' <<<"$output")" = "(True, None)" ]
   get-lock --owner me --shared job 600
   run -1 --separate-stderr within 60 dex-lock freeze job --wait 100ms --json
   [ "$(json 'd["done"], [(h["token"], h["mode"]) for h in d["holders"]]' <<<"$output")" = \
     "(False, [(1, 'shared')])" ]
   [[ $(json 'd["reason"]' <<<"$output") == "on hold, but still held by"* ]]
-}
-
-@test "hold and hold --lift do the same, and say what scripts know" {
-  one_store
-  run --separate-stderr -0 dex-lock hold job --note 'disk swap'
-  [ -z "$output$stderr" ]
-  run -1 get-lock --owner me --verbose job
-  [[ $output == *"on hold: disk swap"* ]]
-  run -0 --separate-stderr dex-lock hold --lift job
-  [ -z "$output$stderr" ]
-  get-lock --owner me job 600
-  run --separate-stderr -0 dex-lock hold job
-  [[ $stderr == "dex-lock: job is on hold; held by "*"token 1"* ]]
-  run -1 --separate-stderr within 60 dex-lock hold job --wait 100ms --json
-  [ "$(json 'd["done"], [h["token"] for h in d["holders"]]' <<<"$output")" = "(False, [1])" ]
-  run -0 --separate-stderr dex-lock hold job --lift --force --json
-  [ "$(json 'd["done"], d["reason"]' <<<"$output")" = "(True, None)" ]
-  run -64 dex-lock hold job --lift --note x
-  run -64 dex-lock hold job --lift --wait 5
-  run -64 dex-lock hold job --force
-}
-
-@test "only a person is told by hold that the lock is closed for everybody" {
-  one_store
-  "$BATS_TEST_DIRNAME/on-terminal" 'no client can acquire it' nothing dex-lock hold job
 }
 
 @test "help, manual and completion show the new names only" {
@@ -166,8 +144,7 @@ dex-lock: warning: lock job has never been used, or was pruned; check its name" 
   [ ! -e man/dex-lock-hold.1 ]
   run -0 dex-lock complete 'dex-lock '
   [[ $output == *$'\nfreeze\t'*$'\nunfreeze\t'* && $output != *$'\nhold'* ]]
-  run -0 dex-lock hold --help
-  [[ $output == *"older name for dex-lock freeze"* ]]
+  run -64 dex-lock hold --help
 }
 
 @test "unfreeze says so where nothing was frozen, as under a mistyped name, and writes nothing" {

@@ -125,8 +125,8 @@ first_run_without() { # SERVER
   [[ $stderr == *"no majority"* ]]
 }
 
-@test "an old server, which has not heard of history, is named" {
-  beside old "$BATS_TEST_DIRNAME/fake-server" "$PLACE/old.sock"
+@test "a server that refuses to list its history is named" {
+  beside old "$BATS_TEST_DIRNAME/fake-server" "$PLACE/old.sock" unknown=1
   eventually grep -q listening "$PLACE/old.out"
   configured "unix:$PLACE/old.sock"
   run -0 --separate-stderr dex-lock history job

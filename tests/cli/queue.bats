@@ -89,9 +89,9 @@ EOF
   release-lock --owner me release
   dex-lock break break --token 2
   dex-lock handover --owner me handover
-  on_host other dex-lock hold lift
+  on_host other dex-lock freeze lift
   release-lock --owner me lift
-  dex-lock hold lift --lift
+  dex-lock unfreeze lift
   for by in release break handover lift; do
     shows "$by" 'token 3, '
     DEXLOCK_STATE=$PLACE/host-regular beside "$by" dex-lock run "$by" -- true

@@ -59,15 +59,6 @@ hold_elsewhere() {
   eventually "${WITHOUT_BOOT_ID[@]}" dex-lock run --try job -- true
 }
 
-@test "a hold that was saved without offsets continues, unless it is from a clock that was ahead" {
-  local token
-  token=$(ahead 100000 get-lock --print-token --owner me job 3600 0 60)
-  sed -i '1s/ offsets .*//' "$DEXLOCK_STATE"/state/owners/job/*
-  [ "$(ahead 100000 get-lock --print-token --owner me job 3600 0 60)" = "$token" ]
-  sed -i '1s/ offsets .*//' "$DEXLOCK_STATE"/state/owners/job/*
-  run -1 ahead 100 get-lock --owner me job 3600 0 60
-}
-
 @test "a call in another time namespace does not mistake a running script for one that has exited" {
   write_script holder <<'END'
 get-lock job 3600 0 60 || exit
