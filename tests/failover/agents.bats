@@ -12,7 +12,7 @@ ADDRESS_AGENT="agent = ocf:heartbeat:IPaddr2 ip=$VIRTUAL cidr_netmask=24 nic=eth
 describe() {
   local name=$1
   shift
-  printf '%s\n' 'pace = 0.5' 'timeout = 6' 'stop_timeout = 6' "ocf_root = $PLACE/ocf" "$@" \
+  printf '%s\n' 'pace = 0.5' "timeout = $PACKAGE_TIMEOUT" 'stop_timeout = 6' "ocf_root = $PLACE/ocf" "$@" \
     >"$PLACE/conf/failover/$name.conf"
 }
 
@@ -75,7 +75,7 @@ O
 }
 
 @test "a killed supervisor loses the address, which is taken away first" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(supervisor_of a web)"
   eventually answers b
   not has_address a
@@ -84,14 +84,14 @@ O
 
 # bats test_tags=long
 @test "a killed guard: the address goes at once" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(guard_of a web)"
   eventually answers b
   never_two_addresses
 }
 
 @test "a host cut off from all others takes its address away before another one has it" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   cut_off a both
   eventually answers b
   not has_address a
@@ -102,7 +102,7 @@ O
 
 # bats test_tags=long
 @test "a host that is heard and hears nothing, too" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   cut_off a in
   eventually answers b
   not has_address a
@@ -113,7 +113,7 @@ O
 
 # bats test_tags=long
 @test "a host that hears and is not heard, too" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   cut_off a out
   eventually answers b
   not has_address a
@@ -124,7 +124,7 @@ O
 
 # bats test_tags=long
 @test "a host that crashes" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   crash a
   eventually answers b
   never_two_addresses
@@ -162,7 +162,7 @@ A
   agent stuck <<'A'
 case $1 in start) touch "$up" ;; stop) sleep 1000 ;; monitor) [ -e "$up" ] || exit 7 ;; esac
 A
-  describe web "$ADDRESS_AGENT" 'agent = ocf:test:stuck'
+  PACKAGE_TIMEOUT=8 describe web "$ADDRESS_AGENT" 'agent = ocf:test:stuck'
   watch_address "$VIRTUAL"
   supervise a web
   eventually is running a web

@@ -65,7 +65,8 @@ both_report() {
   postgresql_require
   local url
   url=$(postgresql start "$PLACE/primary" 0)
-  package web
+  # The package never gets its lock. Its lease is shorter than the ten seconds that failover's other locks need.
+  PACKAGE_TIMEOUT=4 package web
   configured "$url"
   run -0 dex-lock failover check-conf web
   [[ $output == *"is down for about 5 min; to shorten that, set max_timeout=10s"* ]]
@@ -96,7 +97,7 @@ both_report() {
   primary=$(postgresql start "$PLACE/primary" 0)
   standby=$(postgresql standby "$PLACE/standby" 0 "$PLACE/primary")
   configured "${primary%/app},${standby#*@}"
-  package web
+  PACKAGE_TIMEOUT=8 package web
   supervise a web
   eventually is running a web
   postgresql halt "$PLACE/primary" fast

@@ -400,7 +400,7 @@ END
   mapfile -t expressions <expressions
   beside browser env TZ=Asia/Tokyo "$BATS_TEST_DIRNAME/browser" "$URL/" "${expressions[@]}"
   eventually grep -qx 'true 3' browser.out
-  get-lock --owner gone backup 4
+  get-lock --owner gone backup 8
   [ "$(status_of browser)" -eq 0 ]
 }
 

@@ -132,7 +132,6 @@ teardown() { cluster_teardown; }
 
 @test "what runs without a supervisor is not forgotten" {
   package web
-  sed -i 's/^timeout.*/timeout = 60/' conf/failover/web.conf
   supervise a web
   eventually is running a web
   rm conf/failover/web.conf

@@ -31,7 +31,7 @@ two_hosts() {
 }
 
 @test "a killed supervisor that is started again finds the running package" {
-  PACKAGE_TIMEOUT=120 two_hosts
+  two_hosts
   kill -KILL "$(supervisor_of a web)"
   [ "$(status_of web-a)" -eq 137 ]
   supervise a web
@@ -42,7 +42,7 @@ two_hosts() {
 }
 
 @test "a supervisor starts itself again, under the same number" {
-  PACKAGE_TIMEOUT=120 two_hosts
+  two_hosts
   pid=$(supervisor_of a web)
   on a dex-lock failover restart web
   eventually grep -q 'reconnected to the guard' web-a.err
@@ -52,8 +52,8 @@ two_hosts() {
 }
 
 @test "packages that depend on another one go on while its supervisor starts again, or is killed and started" {
-  PACKAGE_TIMEOUT=120 package db
-  PACKAGE_TIMEOUT=120 package web 'after = db' 'together = db'
+  package db
+  package web 'after = db' 'together = db'
   supervise a db
   supervise a web
   eventually is running a web
@@ -66,8 +66,7 @@ two_hosts() {
 }
 
 @test "stop has not ended while a package without a supervisor is up" {
-  package web
-  sed -i 's/^timeout.*/timeout = 9/' conf/failover/web.conf
+  PACKAGE_TIMEOUT=9 package web # It must outlast the five seconds for which a dead supervisor is shown as alive.
   supervise a web
   eventually is running a web
   kill -KILL "$(supervisor_of a web)"
@@ -77,7 +76,7 @@ two_hosts() {
 }
 
 @test "in maintenance a supervisor that comes back leaves the package alone" {
-  PACKAGE_TIMEOUT=120 two_hosts
+  two_hosts
   dex-lock failover maintenance web on
   # The old supervisor may have started a check before it heard of the maintenance. That check outlives it.
   supervisor=$(supervisor_of a web)
@@ -96,8 +95,8 @@ two_hosts() {
 }
 
 @test "what is taken out of the file of a package that is up is stopped with it" {
-  PACKAGE_TIMEOUT=120 package extra
-  PACKAGE_TIMEOUT=120 package web "script = $PLACE/conf/failover/web" "script = $PLACE/conf/failover/extra"
+  package extra
+  package web "script = $PLACE/conf/failover/web" "script = $PLACE/conf/failover/extra"
   # A stop that times out is repeated, and this case counts the stops.
   sed -i 's/^stop_timeout.*/stop_timeout = 60/' conf/failover/web.conf
   supervise a web
@@ -120,7 +119,7 @@ two_hosts() {
 
 @test "what is put into the file while the guard stops the package is stopped the next time" {
   package extra
-  package web 'stop_timeout = 120'
+  PACKAGE_TIMEOUT=8 package web 'stop_timeout = 120'
   sed -i '/^stop_timeout = 2$/d' conf/failover/web.conf
   # shellcheck disable=SC2016
   echo 'until [ -e "$PLACE/go" ]; do sleep 0.1; done' >stop-of-web-on-a
@@ -142,7 +141,7 @@ two_hosts() {
 
 @test "a watchdog is disarmed when a package that could not be stopped is stopped after all" {
   watchdog_device
-  package web "watchdog = $PLACE/device"
+  PACKAGE_TIMEOUT=8 package web "watchdog = $PLACE/device"
   echo 'exit 1' >stop-of-web-on-a
   on a beside web-a "${WITH[@]}" dex-lock failover run web
   eventually is running a web
@@ -156,7 +155,7 @@ two_hosts() {
 }
 
 @test "a signal that comes while a supervisor starts itself again is not its end" {
-  PACKAGE_TIMEOUT=120 two_hosts
+  two_hosts
   pid=$(supervisor_of a web)
   beside pester sh -c 'while kill -USR2 "$1"; do :; done' pester "$pid"
   for _ in 1 2 3; do
@@ -193,7 +192,7 @@ two_hosts() {
 }
 
 @test "a killed supervisor that stays away loses the package, which is stopped first" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(supervisor_of a web)"
   eventually is_active b web
   not alive a web
@@ -202,7 +201,7 @@ two_hosts() {
 }
 
 @test "a killed guard: the supervisor stops the package at once, and stands by again" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(guard_of a web)"
   eventually not alive a web
   eventually is_active b web
@@ -213,7 +212,7 @@ two_hosts() {
 }
 
 @test "a stopped guard is replaced when the lease ends" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   stop_between_writes "$(guard_of a web)"
   eventually is_active b web
   not alive a web
@@ -224,9 +223,8 @@ two_hosts() {
 # The supervisor must stop the package within the stop timeout of two seconds.
 # bats test_tags=timed
 @test "new settings give a lease that is held no more time" {
-  two_hosts
-  package web 'timeout = 120'
-  sed -i '/^timeout = 4$/d' conf/failover/web.conf
+  PACKAGE_TIMEOUT=4 two_hosts
+  PACKAGE_TIMEOUT=120 package web
   on a dex-lock failover reload web
   eventually grep -q 'reloaded the settings' web-a.err
   stop_between_writes "$(guard_of a web)"
@@ -236,7 +234,7 @@ two_hosts() {
 }
 
 @test "a reloaded stop_timeout does not extend the current lease, and applies to the next one" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   sed -i 's/^stop_timeout.*/stop_timeout = 300/' conf/failover/web.conf
   on a dex-lock failover reload web
   on b dex-lock failover reload web
@@ -251,7 +249,7 @@ two_hosts() {
   kill "$(supervisor_of a web)"
   thaw_store
   eventually is_active b web
-  has_new_lease() { [[ $(dex-lock show failover/web) == *'timeout 4000 ms + 300000 ms'* ]]; }
+  has_new_lease() { [[ $(dex-lock show failover/web) == *'timeout 8000 ms + 300000 ms'* ]]; }
   eventually has_new_lease
 }
 
@@ -268,7 +266,7 @@ two_hosts() {
 }
 
 @test "a stopped supervisor is as good as a killed one" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   stop_between_writes "$(supervisor_of a web)"
   eventually is_active b web
   not alive a web
@@ -278,7 +276,7 @@ two_hosts() {
 }
 
 @test "a host that cannot reach the lock servers stops the package before another one starts it" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   freeze_store "$PLACE/store"
   eventually not alive a web
   is_stopped() { tail -n 1 journal-web | grep -q '^stop a'; }
@@ -292,7 +290,6 @@ two_hosts() {
 three_servers_and_web() {
   three_sockets
   package web
-  sed -i 's/^timeout.*/timeout = 120/' conf/failover/web.conf
   # shellcheck disable=SC2016
   echo '[ ! -e "$PLACE/dark" ] || touch "$PLACE/started-in-the-dark"' >start-of-web-on-a
   supervise a web
@@ -431,7 +428,7 @@ majority_comes() {
 }
 
 @test "a lost lock with a stop that hangs ends in the fence, in time" {
-  two_hosts "fence = echo gone a 0 >>$PLACE/journal-web"
+  PACKAGE_TIMEOUT=8 two_hosts "fence = echo gone a 0 >>$PLACE/journal-web"
   echo 'sleep 1000' >stop-of-web-on-a
   kill -KILL "$(supervisor_of a web)"
   eventually is_active b web
@@ -450,7 +447,7 @@ majority_comes() {
 }
 
 @test "commands see the package's name and token also when the guard stops it alone" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   # shellcheck disable=SC2016
   echo 'echo "$DEXLOCK_NAME $DEXLOCK_TOKEN" >>"$PLACE/told"' >stop-of-web-on-a
   token=$(cut -d' ' -f3 journal-web)
@@ -460,7 +457,7 @@ majority_comes() {
 }
 
 @test "a stop that says much is not kept waiting until its time is over" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   # More than fits into a pipe, many times.
   echo 'head -c 2000000 /dev/zero' >stop-of-web-on-a
   kill -KILL "$(supervisor_of a web)"
@@ -470,7 +467,7 @@ majority_comes() {
 }
 
 @test "what could not be stopped is not taken for a package that runs, by a supervisor that comes later" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   echo 'exit 1' >stop-of-web-on-a
   echo 'exit 0' >status-of-web-on-a
   kill -KILL "$(supervisor_of a web)"
@@ -487,11 +484,11 @@ majority_comes() {
 }
 
 @test "a supervisor that has slept does not kill a good guard" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   guard=$(guard_of a web)
   stop_between_writes "$(supervisor_of a web)"
   # By what it has heard of the lease that is over by then: it was renewed meanwhile.
-  over=$((SECONDS + 7))
+  over=$((SECONDS + 11))
   slept() { [ "$SECONDS" -ge "$over" ]; }
   eventually slept
   kill -CONT "$(supervisor_of a web)"
@@ -504,7 +501,7 @@ majority_comes() {
 }
 
 @test "a hung guard and a killed supervisor: the next one kills the guard, and stops the package first" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   guard=$(guard_of a web)
   stop_between_writes "$guard"
   kill -KILL "$(supervisor_of a web)"
@@ -520,7 +517,7 @@ majority_comes() {
 }
 
 @test "supervisor and guard killed in the same instant: a supervisor that comes in time stops the package first" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(supervisor_of a web)" "$(guard_of a web)"
   alive a web
   supervise a web
@@ -537,7 +534,7 @@ majority_comes() {
 }
 
 @test "a start that has not ended dies with its guard, whoever sees that" {
-  package web
+  PACKAGE_TIMEOUT=8 package web
   # shellcheck disable=SC2016
   echo 'echo $$ >"$PLACE/starter"; read -r never <"$PLACE/pipe"' >start-of-web-on-a
   mkfifo pipe
@@ -561,7 +558,7 @@ majority_comes() {
   # shellcheck disable=SC2016
   hidden='mount -t tmpfs none /sys/fs/cgroup && exec "$@"'
   supervise() { on "$1" beside "$2-$1" unshare --mount sh -c "$hidden" hidden dex-lock failover run "$2"; }
-  package web
+  PACKAGE_TIMEOUT=8 package web
   # shellcheck disable=SC2016
   echo 'env -i setsid sleep 100000 >/dev/null 2>&1 & echo $! >"$PLACE/stray-$DEXLOCK_HOST"' |
     tee start-of-web-on-a >start-of-web-on-b

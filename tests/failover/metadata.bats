@@ -129,7 +129,7 @@ looked() {
 
 @test "a pace in the file is for all of them" {
   watched seldom 1h 5s
-  describe 'agent = ocf:test:seldom' 'timeout = 4' 'pace = 0.3'
+  describe 'agent = ocf:test:seldom' "timeout = $PACKAGE_TIMEOUT" 'pace = 0.3'
   supervise a web
   eventually is running a web
   before=$(looks seldom)
@@ -158,7 +158,7 @@ esac
 END_OF_AGENT
     sed -i "2i $metadata" "$PLACE/ocf/resource.d/test/$name"
   done
-  describe 'timeout = 4' 'stop_timeout = 4' 'agent = ocf:test:one' 'agent = ocf:test:two' 'agent = ocf:test:three'
+  describe 'timeout = 8' 'stop_timeout = 4' 'agent = ocf:test:one' 'agent = ocf:test:two' 'agent = ocf:test:three'
   supervise a web
   eventually is running a web
   # One after the other they would take longer than a guard waits for its supervisor.

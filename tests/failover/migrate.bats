@@ -8,7 +8,7 @@ setup() {
   mkdir old new
   cp conf/lock_servers old/
   echo "dir:$PLACE/new-store" >new/lock_servers
-  package web
+  PACKAGE_TIMEOUT=20 package web # One case waits for a renewal.
   supervise a web
   eventually is running a web
   supervise b web
@@ -91,6 +91,7 @@ both_report() { [ "$(dex-lock failover status --json | grep -o '"alive": *true' 
   switch_to new
   eventually is running a web
   eventually is standby b web
+  DEXLOCK_CONF=$PLACE/old wait_for_renewal web
   runs migration
   [ "$(grep -c . journal-web)" -eq 1 ]
   dex-lock failover stop web

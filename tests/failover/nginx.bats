@@ -35,7 +35,7 @@ http {
 END
   done
   # The agent's validate-all fails on a standby, which cannot bind the address.
-  printf '%s\n' 'pace = 0.5' 'timeout = 6' 'stop_timeout = 5' \
+  printf '%s\n' 'pace = 0.5' "timeout = $PACKAGE_TIMEOUT" 'stop_timeout = 5' \
     "agent = ocf:heartbeat:IPaddr2 ip=$VIRTUAL cidr_netmask=24 nic=eth0 arp_count=1" \
     "agent = ocf:heartbeat:nginx configfile=/run/nginx.conf httpd=$NGINX status10url=http://$VIRTUAL/page" \
     >"$PLACE/conf/failover/web.conf"
@@ -85,7 +85,7 @@ no_nginx() {
 
 # bats test_tags=long
 @test "a host that is cut off serves nobody, and has no web server any more" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   cut_off a both
   eventually answers 'b first'
   no_nginx a
@@ -93,7 +93,7 @@ no_nginx() {
 }
 
 @test "a killed guard leaves no web server, a killed web server is missed" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(guard_of a web)"
   eventually answers 'b first'
   no_nginx a

@@ -40,7 +40,6 @@ END
 @test "a package that is down everywhere raises an alert, until an operator stops it" {
   run -3 dex-lock check failover/web
   package web
-  sed -i 's/^timeout.*/timeout = 20/' conf/failover/web.conf
   supervise a web
   eventually is running a web
   run -0 dex-lock check failover/web --patience 60

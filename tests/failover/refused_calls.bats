@@ -62,6 +62,7 @@ has_exited() {
 }
 
 @test "without pidfd_send_signal, the supervisor kills a hung guard and the package" {
+  PACKAGE_TIMEOUT=8 package web
   supervise_without pidfd_send_signal
   guard=$(guard_of a web)
   kill -STOP "$guard"

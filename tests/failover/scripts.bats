@@ -28,7 +28,7 @@ strict_stop() {
 }
 
 @test "so it is if the guard is alone with it" {
-  package web
+  PACKAGE_TIMEOUT=8 package web
   strict_stop a
   supervise a web
   eventually is running a web
@@ -54,7 +54,7 @@ lsb_script() {
 }
 
 @test "what a status says of what is down is known to a supervisor that comes later" {
-  PACKAGE_TIMEOUT=120 lsb_script
+  lsb_script
   kill -KILL "$(supervisor_of a web)"
   supervise a web
   eventually grep -q 'running, was unknown' web-a.err
@@ -66,7 +66,7 @@ lsb_script() {
 }
 
 @test "it is known to a guard that is alone with the package" {
-  lsb_script
+  PACKAGE_TIMEOUT=8 lsb_script
   kill -KILL "$(supervisor_of a web)" "$(cat up-web-a)"
   eventually is_active b web
   never_two web

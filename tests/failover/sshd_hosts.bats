@@ -11,10 +11,10 @@ teardown() { hosts_teardown; }
 
 # The script is started first and stopped last: while the rest is up it is up, by its journal.
 two_hosts() {
-  package web 'timeout = 10' "$@" "script = $PLACE/conf/failover/web" \
+  package web "$@" "script = $PLACE/conf/failover/web" \
     "agent = ocf:heartbeat:IPaddr2 ip=$VIRTUAL cidr_netmask=24 nic=eth0 arp_count=1" \
     "agent = ocf:heartbeat:anything binfile=$BATS_TEST_DIRNAME/name_server cmdline_options=$VIRTUAL pidfile=/run/web.pid"
-  sed -i '/^timeout = 4$/d; s/^pace = 0.5$/pace = 1/; s/^stop_timeout = 2$/stop_timeout = 6/' "$PLACE/conf/failover/web.conf"
+  sed -i 's/^pace = 0.5$/pace = 1/; s/^stop_timeout = 2$/stop_timeout = 6/' "$PLACE/conf/failover/web.conf"
   watch_address "$VIRTUAL"
   supervise a web
   eventually is running a web
@@ -51,7 +51,7 @@ answered() {
 }
 
 @test "the cable is pulled" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   pull a
   eventually answers b
   not has_address a
@@ -62,7 +62,7 @@ answered() {
 
 # bats test_tags=long
 @test "cut off one way: nothing comes in" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   cut_off a in
   eventually answers b
   not has_address a
@@ -73,7 +73,7 @@ answered() {
 
 # bats test_tags=long
 @test "cut off one way: nothing gets out" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   cut_off a out
   eventually answers b
   not has_address a
@@ -83,7 +83,7 @@ answered() {
 }
 
 @test "a host crashes, its lock server with it" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   crash a
   echo 'gone a 0' >>"$PLACE/journal-web"
   eventually answers b
@@ -92,7 +92,7 @@ answered() {
 
 # bats test_tags=long
 @test "a supervisor is killed, and later a guard" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   kill -KILL "$(supervisor_of a web)"
   eventually answers b
   supervise a web
@@ -119,7 +119,7 @@ answered() {
 }
 
 @test "lock servers come and go" {
-  two_hosts
+  PACKAGE_TIMEOUT=10 two_hosts
   # A login that arrives while pkill lists the processes survives it, so this repeats until none is left.
   kills_sshd() { _in "$1" pkill -KILL -x sshd --nslist net --ns "${KEEPER[$1]}"; }
   sshd_kills() { kills_sshd "$1" && eventually not kills_sshd "$1"; }

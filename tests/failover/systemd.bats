@@ -9,7 +9,7 @@ teardown() { cluster_teardown; }
 
 describe() {
   mkdir -p "$PLACE/conf/failover"
-  printf '%s\n' 'pace = 0.5' 'timeout = 4' 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/web.conf"
+  printf '%s\n' 'pace = 0.5' "timeout = $PACKAGE_TIMEOUT" 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/web.conf"
 }
 
 # As `systemctl`: start and stop print nothing and are done when they return; is-active prints a word and
@@ -91,7 +91,7 @@ END
 }
 
 @test "the unit of a lost lock is stopped, though its process is none of the guard's" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   kill -KILL "$(supervisor_of a web)"
   eventually is running b web
   unit_is a web.service inactive

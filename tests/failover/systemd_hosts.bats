@@ -11,7 +11,7 @@ teardown() { systemd_teardown; }
 two_hosts() {
   local host
   mkdir -p "$PLACE/conf/failover"
-  printf '%s\n' 'pace = 0.5' 'timeout = 4' 'stop_timeout = 2' 'unit = first.service' 'unit = web.service' \
+  printf '%s\n' 'pace = 0.5' "timeout = $PACKAGE_TIMEOUT" 'stop_timeout = 2' 'unit = first.service' 'unit = web.service' \
     >"$PLACE/conf/failover/web.conf"
   for host in a b; do
     unit "$host" first.service <<END
@@ -64,7 +64,7 @@ END
 }
 
 @test "a killed supervisor: the units are stopped, though their processes are none of the guard's" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   signal KILL a
   eventually unit_is active b web.service
   unit_is inactive a web.service
@@ -89,7 +89,7 @@ END
 }
 
 @test "a unit that does not stop in its time is killed before another host starts it" {
-  stubborn $'TimeoutStopSec=900\nSendSIGKILL=no'
+  PACKAGE_TIMEOUT=8 stubborn $'TimeoutStopSec=900\nSendSIGKILL=no'
   signal KILL a
   eventually unit_is active b web.service
   not unit_is active a web.service
@@ -122,7 +122,7 @@ END
 }
 
 @test "a unit that cannot start says why, and is tried elsewhere" {
-  two_hosts
+  PACKAGE_TIMEOUT=8 two_hosts
   on b sed -i 's|^ExecStartPre=.*|ExecStartPre=/bin/false|' /etc/systemd/system/web.service
   on b systemctl daemon-reload
   signal KILL a

@@ -3,8 +3,8 @@
 #
 #   cluster_setup, cluster_teardown   for setup() and teardown()
 #   package NAME LINE...              describes a package: its script, and its settings
-#                                     Set PACKAGE_TIMEOUT (4) to 120 if the package must outlast its supervisor,
-#                                     because the next one waits only half of the timeout for the guard.
+#                                     Its lease is PACKAGE_TIMEOUT seconds. Use 8 if the test waits for the lease to
+#                                     expire, or for a guard to give up on its supervisor, which takes as long.
 #   on HOST COMMAND...                runs COMMAND as on this host
 #   supervise HOST NAME               starts a supervisor; ${PID[NAME-HOST]}
 #   supervisor_of HOST NAME           prints the process that supervises; status 1: none
@@ -14,6 +14,7 @@
 #   is STATE HOST NAME                true if it does that
 #   is_active HOST NAME               true if the journal says that it was started there last, and not stopped
 #   active_somewhere NAME [BUT]       ... on any host but BUT
+#   wait_for_renewal NAME             waits until the package's lease has been renewed, every fifth of its timeout
 #   never_two NAME                    fails if it ran on two hosts at once, by its journal
 #   not COMMAND...                    fails if COMMAND succeeds
 #   alive HOST NAME                   the process that the package is runs there
@@ -22,6 +23,8 @@
 
 # shellcheck source=place.bash
 source "${BASH_SOURCE[0]%/*}/place.bash"
+
+PACKAGE_TIMEOUT=120
 
 cluster_setup() {
   place_setup
@@ -53,7 +56,7 @@ _all_ended() {
 package() {
   local name=$1
   shift
-  printf '%s\n' 'pace = 0.5' "timeout = ${PACKAGE_TIMEOUT:-4}" 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/$name.conf"
+  printf '%s\n' 'pace = 0.5' "timeout = $PACKAGE_TIMEOUT" 'stop_timeout = 2' "$@" >"$PLACE/conf/failover/$name.conf"
   # The journal is written under its own lock: its order is that of what happened.
   cat >"$PLACE/conf/failover/$name" <<'END'
 #!/bin/sh
@@ -144,6 +147,17 @@ active_somewhere() {
 
 alive() {
   kill -0 "$(cat "$PLACE/up-$2-$1" 2>/dev/null)" 2>/dev/null
+}
+
+wait_for_renewal() {
+  local first=
+  eventually _is_renewed "$1"
+}
+
+# Keeps the first heartbeat that it sees in the caller's variable `first`.
+_is_renewed() {
+  [[ $(dex-lock show --json "failover/$1") =~ \"heartbeat\":([0-9]+) ]] || return
+  ((BASH_REMATCH[1] > ${first:=${BASH_REMATCH[1]}}))
 }
 
 # `gone HOST`: its process was killed, and somebody has seen that it is.

@@ -34,7 +34,6 @@ print(attempt())'
 
 @test "failover moves a package" {
   package web
-  sed -i 's/^timeout = .*/timeout = 20/' conf/failover/web.conf
   supervise a web
   eventually is_active a web
   supervise b web

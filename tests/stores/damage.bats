@@ -40,7 +40,7 @@ except dexlock.Error as error:
 @test "locks without their root are refused" {
   needs root-key
   local state
-  dex-lock run --timeout 3 job -- true
+  dex-lock run --timeout 120 job -- true
   damage delete-root
   run -78 on_new_host dex-lock list
   for state in "$PLACE/first" "$DEXLOCK_STATE" "$PLACE/second"; do

@@ -36,7 +36,6 @@ new_host_runs() {
   reported 'd["group"]' >right
   echo "$OTHER" >conf/group
   package web
-  sed -i 's/^timeout = .*/timeout = 20/' conf/failover/web.conf
   supervise a web
   eventually grep -q "names group $OTHER" web-a.err
   [ ! -e journal-web ]

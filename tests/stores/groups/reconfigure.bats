@@ -121,13 +121,14 @@ replaced() {
   up a b c d e
   listed conf a b c
   init-lock
-  package web
+  PACKAGE_TIMEOUT=20 package web
   supervise h1 web
   eventually is running h1 web
   supervise h2 web
   eventually is standby h2 web
   reconfigured a d e
   lost a
+  wait_for_renewal web
   dex-lock failover move web --to h2
   eventually is running h2 web
   [ "$(grep -c start journal-web)" -eq 2 ]

@@ -330,7 +330,6 @@ with dexlock.Lock("job") as lock:
 @test "a supervisor starts its package in the cluster that it chose first" {
   two_contexts
   package web
-  sed -i 's/^timeout = .*/timeout = 20/' conf/failover/web.conf
   supervise a web
   eventually is_active a web
   supervise b web

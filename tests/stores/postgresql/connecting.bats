@@ -461,7 +461,7 @@ has_connections() { # COUNT
 }
 
 @test "database refuses a table that has lost its root" {
-  dex-lock run --timeout 3 job -- true
+  dex-lock run --timeout 120 job -- true
   postgresql damage "$SERVER" app delete-root
   run -78 on_new_host dex-lock database --yes --lossless-failover yes
   [[ $output == *"its root key was lost"* ]]
