@@ -6,26 +6,28 @@ load ../lib/cluster.bash
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }
 
-@test "one host starts it, the others stand by" {
-  package web
+@test "one host starts it while the others stand by, TERM hands it over, and on_event receives each step" {
+  package web "on_event = echo \$DEXLOCK_PACKAGE \$DEXLOCK_HOST \$DEXLOCK_STATE_WAS \$DEXLOCK_STATE_IS >>$PLACE/events-\$DEXLOCK_HOST"
   supervise a web
   eventually is_active a web
   eventually is running a web
+  run -1 on a dex-lock failover run web
+  [[ "$output" == *"process $(supervisor_of a web) is already supervising this package on this host"* ]]
   supervise b web
   eventually is standby b web
   alive a web
-  never_two web
   [ "$(grep -c start journal-web)" -eq 1 ]
-}
 
-@test "TERM stops it and hands it over, and the supervisor ends with 0" {
-  package web
-  supervise a web
-  eventually is running a web
-  supervise b web
-  eventually is standby b web
   kill -TERM "$(supervisor_of a web)"
   [ "$(status_of web-a)" -eq 0 ]
+  diff - events-a <<'END'
+web a standby unknown
+web a unknown starting
+web a starting running
+web a running halting
+web a halting halted
+web a halted standby
+END
   eventually is running b web
   eventually is dead a web
   not alive a web
@@ -185,30 +187,6 @@ teardown() { cluster_teardown; }
   shown() { dex-lock failover status web | grep -q 'exited with status 9 and printed "the disk is full"'; }
   eventually shown
   eventually grep -q 'failing, was starting: start: exited with status 9' web-a.err
-}
-
-@test "a second supervisor of a package on a host is refused" {
-  package web
-  supervise a web
-  eventually is running a web
-  run -1 on a dex-lock failover run web
-  [[ "$output" == *"process $(supervisor_of a web) is already supervising this package on this host"* ]]
-}
-
-@test "events are told to a command, one after the other" {
-  package web "on_event = echo \$DEXLOCK_PACKAGE \$DEXLOCK_HOST \$DEXLOCK_STATE_WAS \$DEXLOCK_STATE_IS >>$PLACE/events"
-  supervise a web
-  eventually is running a web
-  kill -TERM "$(supervisor_of a web)"
-  [ "$(status_of web-a)" -eq 0 ]
-  diff - events <<'END'
-web a standby unknown
-web a unknown starting
-web a starting running
-web a running halting
-web a halting halted
-web a halted standby
-END
 }
 
 @test "packages together, apart, and after one another" {

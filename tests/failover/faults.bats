@@ -30,23 +30,30 @@ two_hosts() {
   eventually is standby b web
 }
 
-@test "a killed supervisor that is started again finds the running package" {
-  two_hosts
-  kill -KILL "$(supervisor_of a web)"
-  [ "$(status_of web-a)" -eq 137 ]
-  supervise a web
-  eventually grep -q 'reconnected to the guard' web-a.err
-  eventually grep -q 'running, was unknown' web-a.err
-  is_active a web
-  [ "$(grep -c . journal-web)" -eq 1 ]
-}
-
-@test "a supervisor starts itself again, under the same number" {
+@test "a supervisor finds the running package after a restart, even amid signals, and after it was killed" {
   two_hosts
   pid=$(supervisor_of a web)
   on a dex-lock failover restart web
   eventually grep -q 'reconnected to the guard' web-a.err
   [ "$(supervisor_of a web)" = "$pid" ]
+  is_active a web
+  [ "$(grep -c . journal-web)" -eq 1 ]
+
+  beside pester sh -c 'while kill -USR2 "$1"; do :; done' pester "$pid"
+  for _ in 1 2 3; do
+    before=$(grep -c 'reconnected to the guard' web-a.err)
+    kill -QUIT "$pid"
+    again() { [ "$(grep -c 'reconnected to the guard' web-a.err)" -gt "$before" ]; }
+    eventually again
+  done
+  runs web-a
+  [ "$(grep -c . journal-web)" -eq 1 ]
+
+  kill -KILL "${PID[pester]}" "$pid"
+  [ "$(status_of web-a)" -eq 137 ]
+  supervise a web # This empties web-a.err.
+  eventually grep -q 'reconnected to the guard' web-a.err
+  eventually grep -q 'running, was unknown' web-a.err
   is_active a web
   [ "$(grep -c . journal-web)" -eq 1 ]
 }
@@ -154,20 +161,6 @@ two_hosts() {
   eventually disarmed
 }
 
-@test "a signal that comes while a supervisor starts itself again is not its end" {
-  two_hosts
-  pid=$(supervisor_of a web)
-  beside pester sh -c 'while kill -USR2 "$1"; do :; done' pester "$pid"
-  for _ in 1 2 3; do
-    before=$(grep -c 'reconnected to the guard' web-a.err) || true
-    kill -QUIT "$pid"
-    again() { [ "$(grep -c 'reconnected to the guard' web-a.err)" -gt "$before" ]; }
-    eventually again
-  done
-  runs web-a
-  [ "$(grep -c . journal-web)" -eq 1 ]
-}
-
 @test "a supervisor that shall leave and start itself again leaves" {
   two_hosts
   pid=$(supervisor_of a web)
@@ -181,7 +174,7 @@ two_hosts() {
   never_two web
 }
 
-@test "with settings that are broken a supervisor does not start itself again, and the package goes on" {
+@test "a supervisor refuses broken settings and a change of an active package's parts, and the package keeps running" {
   two_hosts
   echo 'pace = fast' >>conf/failover/web.conf
   run -78 on a dex-lock failover restart web
@@ -189,14 +182,29 @@ two_hosts() {
   runs web-a
   is_active a web
   [ "$(grep -c . journal-web)" -eq 1 ]
+
+  cp conf/failover/web conf/failover/other
+  sed -i "s|^pace = fast|script = $PLACE/conf/failover/other|" conf/failover/web.conf
+  run -78 on a dex-lock failover reload web
+  eventually grep -q 'cannot be changed while it is active' web-a.err
+  eventually is running a web
+  dex-lock failover move web --to b
+  not alive a web
+  never_two web
 }
 
 @test "a killed supervisor that stays away loses the package, which is stopped first" {
   PACKAGE_TIMEOUT=8 two_hosts
+  # The stop command must get the name and the token, and must finish although its output is far larger than a pipe.
+  # shellcheck disable=SC2016
+  echo 'echo "$DEXLOCK_NAME $DEXLOCK_TOKEN" >>"$PLACE/told"; head -c 2000000 /dev/zero' >stop-of-web-on-a
+  token=$(cut -d' ' -f3 journal-web)
   kill -KILL "$(supervisor_of a web)"
   eventually is_active b web
   not alive a web
   never_two web
+  grep -q '^stop a' journal-web
+  [ "$(cat told)" = "failover/web $token" ]
   eventually not guard_of a web
 }
 
@@ -253,20 +261,21 @@ two_hosts() {
   eventually has_new_lease
 }
 
-@test "what an active package consists of does not change by a reload" {
-  two_hosts
-  cp conf/failover/web conf/failover/other
-  echo "script = $PLACE/conf/failover/other" >>conf/failover/web.conf
-  run -78 on a dex-lock failover reload web
-  eventually grep -q 'cannot be changed while it is active' web-a.err
-  eventually is running a web
-  dex-lock failover move web --to b
-  not alive a web
-  never_two web
-}
-
-@test "a stopped supervisor is as good as a killed one" {
+@test "a stopped supervisor keeps its guard if it continues in time, and otherwise loses the package" {
   PACKAGE_TIMEOUT=8 two_hosts
+  guard=$(guard_of a web)
+  stop_between_writes "$(supervisor_of a web)"
+  # The lease that the supervisor knows ends after 10 seconds. The guard renews it, and gives up only after 18.
+  over=$((SECONDS + 11))
+  slept() { [ "$SECONDS" -ge "$over" ]; }
+  eventually slept
+  kill -CONT "$(supervisor_of a web)"
+  echo "echo look >>$PLACE/looks" >status-of-web-on-a
+  eventually test -s looks
+  [ "$(guard_of a web)" = "$guard" ]
+  not grep -q 'did not act' web-a.err
+  [ "$(grep -c . journal-web)" -eq 1 ]
+
   stop_between_writes "$(supervisor_of a web)"
   eventually is_active b web
   not alive a web
@@ -353,16 +362,7 @@ majority_comes() {
   not alive a web
 }
 
-@test "a package whose process dies is started elsewhere" {
-  two_hosts
-  kill -KILL "$(cat up-web-a)"
-  eventually is_active b web
-  never_two web
-  shown() { dex-lock failover status web | grep -q 'the service stopped unexpectedly'; }
-  eventually shown
-}
-
-@test "below the threshold it is started again where it was" {
+@test "a package whose process dies is started again where it was, and elsewhere at the threshold" {
   two_hosts 'migration_threshold = 2'
   kill -KILL "$(cat up-web-a)"
   twice() { [ "$(grep -c 'start a' journal-web)" -eq 2 ]; }
@@ -371,9 +371,11 @@ majority_comes() {
   kill -KILL "$(cat up-web-a)"
   eventually is_active b web
   never_two web
+  shown() { dex-lock failover status web | grep -q 'the service stopped unexpectedly'; }
+  eventually shown
 }
 
-@test "status: critical, nonsense, silence" {
+@test "a package moves if its status is critical, is nonsense, or hangs and forks" {
   two_hosts 'status_timeout = 0.5'
   echo 'exit 3' >status-of-web-on-a
   eventually is_active b web
@@ -384,13 +386,10 @@ majority_comes() {
   eventually is standby c web
   echo 'exit 77' >status-of-web-on-b
   eventually active_somewhere web b
-  never_two web
-}
-
-@test "a status that hangs, and forks away, is no status" {
-  two_hosts 'status_timeout = 0.5'
-  echo 'sleep 1000 & sleep 1000' >status-of-web-on-a
-  eventually is_active b web
+  read -r _ host _ < <(grep '^start' journal-web | tail -n 1)
+  eventually is running "$host" web
+  echo 'sleep 1000 & sleep 1000' >"status-of-web-on-$host"
+  eventually active_somewhere web "$host"
   never_two web
 }
 
@@ -446,26 +445,6 @@ majority_comes() {
   never_two web
 }
 
-@test "commands see the package's name and token also when the guard stops it alone" {
-  PACKAGE_TIMEOUT=8 two_hosts
-  # shellcheck disable=SC2016
-  echo 'echo "$DEXLOCK_NAME $DEXLOCK_TOKEN" >>"$PLACE/told"' >stop-of-web-on-a
-  token=$(cut -d' ' -f3 journal-web)
-  kill -KILL "$(supervisor_of a web)"
-  eventually is_active b web
-  [ "$(cat told)" = "failover/web $token" ]
-}
-
-@test "a stop that says much is not kept waiting until its time is over" {
-  PACKAGE_TIMEOUT=8 two_hosts
-  # More than fits into a pipe, many times.
-  echo 'head -c 2000000 /dev/zero' >stop-of-web-on-a
-  kill -KILL "$(supervisor_of a web)"
-  eventually is_active b web
-  never_two web
-  grep -q '^stop a' journal-web
-}
-
 @test "what could not be stopped is not taken for a package that runs, by a supervisor that comes later" {
   PACKAGE_TIMEOUT=8 two_hosts
   echo 'exit 1' >stop-of-web-on-a
@@ -481,23 +460,6 @@ majority_comes() {
   eventually active_somewhere web a
   never_two web
   not grep -q 'did not act' web-a.err
-}
-
-@test "a supervisor that has slept does not kill a good guard" {
-  PACKAGE_TIMEOUT=8 two_hosts
-  guard=$(guard_of a web)
-  stop_between_writes "$(supervisor_of a web)"
-  # By what it has heard of the lease that is over by then: it was renewed meanwhile.
-  over=$((SECONDS + 11))
-  slept() { [ "$SECONDS" -ge "$over" ]; }
-  eventually slept
-  kill -CONT "$(supervisor_of a web)"
-  looks=$PLACE/looks
-  echo "echo look >>$looks" >status-of-web-on-a
-  eventually test -s "$looks"
-  [ "$(guard_of a web)" = "$guard" ]
-  not grep -q 'did not act' web-a.err
-  [ "$(grep -c . journal-web)" -eq 1 ]
 }
 
 @test "a hung guard and a killed supervisor: the next one kills the guard, and stops the package first" {
