@@ -77,7 +77,7 @@ case $1 in
     note stop
     ;;
   status)
-    [ -s "$me" ] && kill -0 "$(cat "$me")" 2>/dev/null || exit 1
+    [ -s "$me" ] && read -r pid <"$me" && kill -0 "$pid" 2>/dev/null || exit 1
     ;;
 esac
 END
@@ -112,21 +112,19 @@ guard_of() {
   return 1
 }
 
+# Tests poll these reports, and starting a JSON parser would cost five times as much as the command.
+_report_of() { # HOST NAME
+  [[ $(dex-lock failover status "$2" --json) =~ \{\"name\":\""$1"\",\"alive\":[^}]* ]] && echo "${BASH_REMATCH[0]}"
+}
+
 settings_of() {
-  dex-lock failover status "$2" --json | python3 -S -c '
-import json, sys
-for host in json.load(sys.stdin)["packages"][0]["hosts"]:
-    if host["name"] == sys.argv[1]:
-        print(host["settings"])' "$1"
+  [[ $(_report_of "$1" "$2") =~ \"settings\":\"([^\"]*)\" ]] || return 0
+  echo "${BASH_REMATCH[1]}"
 }
 
 state_of() {
-  dex-lock failover status "$2" --json | python3 -S -c '
-import json, sys
-for package in json.load(sys.stdin)["packages"]:
-    for host in package["hosts"]:
-        if host["name"] == sys.argv[1]:
-            print(host["state"] if host["alive"] else "dead")' "$1"
+  [[ $(_report_of "$1" "$2") =~ \"alive\":(true|false),.*\"state\":\"([^\"]*)\" ]] || return 0
+  if [ "${BASH_REMATCH[1]}" = true ]; then echo "${BASH_REMATCH[2]}"; else echo dead; fi
 }
 
 is() {
@@ -157,7 +155,8 @@ wait_for_renewal() {
 # Keeps the first heartbeat that it sees in the caller's variable `first`.
 _is_renewed() {
   [[ $(dex-lock show --json "failover/$1") =~ \"heartbeat\":([0-9]+) ]] || return
-  ((BASH_REMATCH[1] > ${first:=${BASH_REMATCH[1]}}))
+  : "${first:=${BASH_REMATCH[1]}}"
+  ((BASH_REMATCH[1] > first))
 }
 
 # `gone HOST`: its process was killed, and somebody has seen that it is.

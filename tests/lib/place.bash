@@ -140,10 +140,9 @@ beside() {
     status=0
     # setsid is looked through, the shell under it only tells its pid.
     # shellcheck disable=SC2016
-    setsid sh -c 'echo $$ >"$0.new"; mv "$0.new" "$0"; exec "$@"' "$PLACE/$name.pid" "$@" \
+    setsid sh -c 'echo $$ >"$0"; exec "$@"' "$PLACE/$name.pid" "$@" \
       >"$PLACE/$name.out" 2>"$PLACE/$name.err" </dev/null 3>&- 4>&- || status=$?
-    echo "$status" >"$PLACE/$name.status.new"
-    mv "$PLACE/$name.status.new" "$PLACE/$name.status"
+    echo "$status" >"$PLACE/$name.status"
   } 2>/dev/null 3>&- 4>&- &
   eventually test -s "$PLACE/$name.pid"
   PID[$name]=$(<"$PLACE/$name.pid")
