@@ -47,10 +47,9 @@ hosts_teardown() {
 }
 
 new_host() {
-  local command home=$HOSTS/$1 commands=$COMMANDS
-  [ "$1" != beta ] || [ -z "${DEXLOCK_RIVAL_BIN-}" ] || commands=$DEXLOCK_RIVAL_BIN/../libexec/dex-lock/compat
+  local command home=$HOSTS/$1
   mkdir -p "$home/dex-lock/temp" "$home/back-to-work/conf" "$home/back-to-work/temp"
-  for command in "$commands"/dex-*; do
+  for command in "$COMMANDS"/dex-*; do
     ln -s "$command" "$home/dex-lock/"
   done
   configure "$1" "$home/dex-lock/conf"

@@ -194,8 +194,7 @@ class Cell:
         """Starts a command. Each host has its own saved state."""
         home = self._hosts / host
         home.mkdir(parents=True, exist_ok=True)
-        programs = os.environ.get("DEXLOCK_RIVAL_BIN", PROGRAMS) if host == "rival" else PROGRAMS
-        environment = {"PATH": f"{programs}:{os.defpath}", "HOME": str(home), "DEXLOCK_CONF": str(self.store.conf),
+        environment = {"PATH": f"{PROGRAMS}:{os.defpath}", "HOME": str(home), "DEXLOCK_CONF": str(self.store.conf),
                        "DEXLOCK_STATE": str(self.store.state_directory(home)),
                        **self.store.environment, **entry.prepare(home)}
         process = await asyncio.create_subprocess_exec(
