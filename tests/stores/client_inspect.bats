@@ -20,7 +20,7 @@ except dexlock.Error as error:
 END
 }
 
-# bats test_tags=postgresql,ssh,etcd
+# bats test_tags=postgresql
 @test "inspect leaves an unused store alone, and notices its first lock" {
   with_client <<'END'
 for _ in range(2):
@@ -36,7 +36,7 @@ END
   [ "$(dex-lock list --json | json '[lock["name"] for lock in d["locks"]]')" = '["job"]' ]
 }
 
-# bats test_tags=postgresql,ssh,native
+# bats test_tags=ssh
 @test "reading a value, a job or the reservations leaves an unused store alone too" {
   with_client <<'END'
 for _ in range(2):
@@ -47,7 +47,7 @@ assert client.read_value("job").text == "first"
 END
 }
 
-# bats test_tags=native,postgresql
+# bats test_tags=native
 @test "inspect shows the holder, its times and the waiters" {
   local began=$EPOCHSECONDS
   start_holder holder --timeout 240 job

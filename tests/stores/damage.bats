@@ -8,6 +8,7 @@ advice() {
 }
 
 # The holder would otherwise run until its lease ends, and report missing renewals.
+# bats test_tags=kubernetes
 @test "a holder stops when the store is emptied" {
   needs root-key
   start_holder holder job

@@ -3,7 +3,7 @@ bats_require_minimum_version 1.5.0
 load store.bash
 load ../lib/looking.bash
 
-# bats test_tags=native,postgresql
+# bats test_tags=native
 @test "no command that looks forms a group" {
   look_with_all
   run -0 dex-lock status --patience "$PATIENCE"
@@ -55,7 +55,7 @@ kill_remote_holder() { # LOCK [PROGRAM THAT RUNS IT]...
   kill -KILL -- "-${PID[$1]}"
 }
 
-# bats test_tags=postgresql,etcd,plain
+# bats test_tags=postgresql,plain
 @test "a new host sees how long a dead holder has been silent" {
   kill_remote_holder job
   eventually holder_has job 'holder["silent_ms"] >= 2000 and not holder["lapsed"]'
@@ -68,7 +68,7 @@ kill_remote_holder() { # LOCK [PROGRAM THAT RUNS IT]...
   fi
 }
 
-# bats test_tags=ssh,etcd,kubernetes
+# bats test_tags=kubernetes
 @test "list reads locks in pages, and describes each as show does" {
   local name fields='[lock[key] for key in ("name", "held", "last_token", "closed", "waiters", "last_run")]'
   next_token jobs/free

@@ -5,7 +5,7 @@
 # the option "as" are reserved for its key before the event. Every row must leave its outcome in the lock.
 #
 #   all_cases           prints the single options, which come from the help of `run`
-#   all_rows            prints every option and every pair of options that `run` accepts
+#   all_rows REGEX      prints the matching options and pairs of options that `run` accepts
 #   check EVENT ROW...  applies an event to these rows; the event_* functions below say what is expected
 #
 # Load this file after store.bash.
@@ -65,6 +65,7 @@ all_rows() {
     for ((j = i; j < ${#names[@]}; j++)); do
       row=${names[i]}
       ((i == j)) || row+=+${names[j]}
+      [[ $row =~ $1 ]] || continue
       arguments "$row" "probe-$row"
       status=0
       DEXLOCK_CONF='' DEXLOCK_SERVERS=dir:$PLACE/probe on_host probe dex-lock run "${ARGS[@]}" -- true 2>/dev/null || status=$?
@@ -323,8 +324,8 @@ check() {
   EVENT=$1
   shift
   if [ -n "${TEST_OPTION_PAIRS-}" ]; then
-    [ -s "$table" ] || all_rows | grep -E -- "$TEST_OPTION_PAIRS" >"$table" ||
-      { echo "no pair of options matches $TEST_OPTION_PAIRS" >&2 && return 1; }
+    [ -s "$table" ] || all_rows "$TEST_OPTION_PAIRS" >"$table"
+    [ -s "$table" ] || { echo "no pair of options matches $TEST_OPTION_PAIRS" >&2 && return 1; }
     mapfile -t rows <"$table"
     set -- "${rows[@]}"
   fi

@@ -19,6 +19,7 @@ load ../lib/kept_state.bash
   [ "$(on_new_host dex-lock run one --any two -- printenv DEXLOCK_NAME)" = two ]
 }
 
+# bats test_tags=ssh
 @test "a client waits for the job that is running, and then skips it" {
   start_holder first --once v42 job
   on_host second beside second dex-lock run --verbose --once v42 --waiting-max 1 job -- echo twice

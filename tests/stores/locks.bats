@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load store.bash
 
+# bats test_tags=kubernetes
 @test "tokens increase, and holders exclude each other" {
   check_tokens
   lacks token-counter || [ "$(next_token Job) $(next_token db/main_1)" = '1 2' ]
@@ -37,6 +38,7 @@ load store.bash
   get-lock --owner c --permits 2 --of 3 pool 200
 }
 
+# bats test_tags=etcd
 @test "only the holder stores a value, and every host reads it" {
   local text=$'it\'s "row" 10; \\ $1 %s é'
   run -1 dex-lock value import
@@ -102,6 +104,7 @@ has_sent_heartbeat() {
 }
 
 # A new pod leaves a live holder alone, and takes over from a dead one only after its timeout.
+# bats test_tags=native
 @test "a new host takes over from a dead holder only after its timeout" {
   local began
   start_holder live --timeout 10 job
@@ -150,6 +153,7 @@ outlives_its_timeout() {
   run -124 next_token --try live-script
 }
 
+# bats test_tags=s3
 @test "prune removes unused locks, and tokens keep increasing" {
   local token
   next_token old

@@ -12,7 +12,7 @@ new_host_runs() {
   on_new_host within "$PATIENCE" dex-lock run job -- true
 }
 
-# bats test_tags=ssh,postgresql,etcd
+# bats test_tags=ssh
 @test "a new host refuses empty servers and another group, and creates nothing" {
   local stores='[server["incarnation"] for server in d["servers"]]' before
   before=$(reported "$stores")

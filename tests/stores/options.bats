@@ -1,5 +1,5 @@
 # The options of `run` against events; see job_table.bash. Each scenario names the rows that it checks by default.
-# With `run --option-pairs`, it checks every option and every pair of options instead.
+# With `run --option-pairs`, it checks every option instead, and on the main kinds of store also every pair.
 bats_require_minimum_version 1.5.0
 load store.bash
 load job_table.bash
@@ -9,6 +9,7 @@ load job_table.bash
   for name in try "${!OPTION[@]}"; do grep -qx "$name" <<<"$output"; done
 }
 
+# bats test_tags=directory
 @test "options of run and a freeze" {
   check freeze order+fifo once+max0 as+latest schedule+try
 }
@@ -21,10 +22,12 @@ load job_table.bash
   check outage replace once+try quiet+try grace
 }
 
+# bats test_tags=s3
 @test "options of run and a live holder" {
   check live once+max0 replace+wanted grace+max0
 }
 
+# bats test_tags=native
 @test "options of run and a dead holder" {
   check dead max0+replaceable also+wait once+try also+try order+wait as+quiet once+max0
 }

@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load store.bash
 
+# bats test_tags=ssh-dex-lock
 @test "waiters are served in arrival order" {
   needs queue
   check_arrival_order
@@ -36,7 +37,7 @@ load store.bash
   ends_with 0 later
 }
 
-# bats test_tags=native,postgresql
+# bats test_tags=postgresql
 @test "reports show an expired offer as a free lock, and not as a crash" {
   needs queue
   start_holder first --fifo job

@@ -29,6 +29,7 @@ load ../lib/kept_state.bash
   [[ $output == *"reserved as pipeline"* ]]
 }
 
+# bats test_tags=s3
 @test "a renewed reservation ends after its renewals stop" {
   began=$(now_ms)
   dex-lock reserve staging --as pipeline --for 4s --renewed
