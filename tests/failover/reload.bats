@@ -84,7 +84,7 @@ configure() {
   [[ $output == *'it is shutting down'* ]]
 }
 
-@test "a supervisor without a socket, as before 0.7.0, gets a signal and the result is unconfirmed" {
+@test "a supervisor without a socket gets a signal and the result is unconfirmed" {
   rm host-a/state/failover/web/requests
   run -0 on a dex-lock failover reload web --wait 0
   [[ $output == *'the reload is unconfirmed'* ]]

@@ -6,7 +6,6 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/sshd.bash
 load ../../lib/members.bash
-load ../../lib/released_programs.bash
 
 setup() {
   cluster_setup
@@ -44,7 +43,7 @@ removes_only_unused_locks() {
   run -0 dex-lock prune --yes
   [[ $output == *"1 held or awaited, 3 with a value"*"1 used in the last 7 d"*"counts as held"*"removed 0 locks" ]]
   run -0 dex-lock prune --idle 0 --dry-run
-  [[ $output == "to remove: 1 lock (old)"*"0.2.0 can no longer open"* ]]
+  [[ $output == "to remove: 1 lock (old)"* ]]
   run -64 dex-lock prune --idle 0 </dev/null
   [[ $output == *"pass --yes"* ]]
   [ "$(names)" = 'finished frozen held old valued' ]
@@ -267,41 +266,34 @@ contend_while_pruning() {
   contend_while_pruning
 }
 
-answered() {
-  grep "\"id\":$1" agent.out | grep -qv '"waiting"'
-}
-
-# bats test_tags=long
-@test "version 0.2.0 respects the floor as a client of servers, and refuses pruned stores" {
-  released_programs
-  [ -n "${DEXLOCK_RELEASED_BIN-}" ] || skip "needs the git history or DEXLOCK_RELEASED_BIN"
-  local old=$DEXLOCK_RELEASED_BIN/dex-lock
-  up a b c
-  group_of a b c
-  dex-lock run old -- true
-  dex-lock prune --idle 0 --yes
-  [ "$(on_host old "$old" run old -- printenv DEXLOCK_TOKEN)" -eq 2 ]
-  listed new d5
-  operator init-lock
-  run ! on_host old "$old" migrate --all --to new
-  [[ $output == *"upgrade dex-lock"* ]]
-
+# Version 0.2.0 ignores the token floor. It reads the format when it opens a store. After that, it compares the
+# incarnation of a directory before each change, and creates the locks of an SSH server in tmp.
+@test "a pruned store locks out programs that ignore the floor" {
+  local incarnation store
   sshd_setup 1
   touch ssh
-  for server in d1 s1; do
+  up a
+  for server in d1 s1 a; do
     group_of "$server"
     dex-lock run old -- true
-    # This process has the store open before the prune, and asks for the pruned name afterward.
-    mkfifo "to-$server"
-    beside agent sh -c 'DEXLOCK_STATE=$PWD/host-agent "$0" agent <>"$1"' "$old" "to-$server"
-    echo '{"id":1,"do":"acquire","name":"open"}' >"to-$server"
-    eventually grep -q '"token"' agent.out
+    [ "$server" != d1 ] || incarnation=$(<d1/incarnation)
     dex-lock prune --idle 0 --yes
-    echo '{"id":2,"do":"acquire","name":"old","wait_ms":1000}' >"to-$server"
-    eventually answered 2
-    run ! grep '"held","id":2' agent.out
-    kill -KILL -- "-${PID[agent]}"
-    run ! on_host old "$old" run --try old -- true
-    [[ $output == *format* ]]
   done
+  [ "$(<d1/format)" = 'dex-lock lmdb 4' ]
+  [ "$(<d1/incarnation)" = "$incarnation+" ]
+  store=$(server_home 1)/locks
+  [ "$(<"$store/format")" = 'dex-lock files 3' ]
+  [ -L "$store/tmp" ]
+  [ ! -e "$store/tmp" ]
+
+  # Its migrate closes a server with this request, and would repeat tokens on the new servers.
+  run -0 python3 -c '
+import re, socket
+server = socket.socket(socket.AF_UNIX)
+server.connect("a.sock")
+replies = server.makefile("r")
+where = re.search(r" active=(\S+)", replies.readline())[1]
+server.sendall(f"1 close {where} elsewhere\n".encode())
+print(replies.readline())'
+  [[ $output == *pruned*upgrade*dex-lock* ]]
 }

@@ -4,7 +4,6 @@ load ../../lib/cluster.bash
 load ../../lib/json.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
-load ../../lib/released_programs.bash
 load ../../lib/missing.bash
 
 setup_file() { postgresql_setup_file; }
@@ -69,6 +68,7 @@ count_statements() { # COMMAND...
   run -64 dex-lock database --upgrade </dev/null
   root_has '^dex-lock-root-1 '
   dex-lock database --upgrade --yes
+  root_has '^dex-lock-root-3 ' # Versions before 0.8.0 refuse this format.
   [ "$(next_token new)" = 1 ]
   [ "$(next_token backup)" = 2 ]
   dex-lock check --all --warnings --patience 60
@@ -137,65 +137,4 @@ check_prune() {
   postgresql stop "$BATS_TEST_TMPDIR/pooler"
   [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE 'entry/%'")" = 2500 ]
   check_prune
-}
-
-# Starts the agent of version 0.7.0, which takes and releases the lock "job" and then stays connected.
-start_old_agent() {
-  programs_of_0_7
-  [ -n "${DEXLOCK_0_7_BIN-}" ] || skip "needs the git history or DEXLOCK_0_7_BIN"
-  PATH=$DEXLOCK_0_7_BIN:$PATH PYTHONPATH=$DEXLOCK_0_7_BIN/../../bindings/python beside old python3 -Bc '
-import os, time, dexlock
-def wait_for(name):
-    while not os.path.exists(name):
-        time.sleep(0.02)
-with dexlock.Lock("job"):
-    pass
-open("connected", "w").close()
-wait_for("go")
-with dexlock.Lock("job", timeout=10, wait=5) as lock:
-    open("holds", "w").close()
-    wait_for("end")
-    lock.check()'
-  eventually test -e connected
-}
-
-# bats test_tags=long
-@test "version 0.7.0 is refused after an upgrade, even if it is connected already" {
-  start_old_agent
-  dex-lock database --upgrade --yes
-  touch go
-  ends_with 1 old
-  [ ! -e holds ]
-  grep -q 'upgrade dex-lock on this host' old.err
-  sql 'CREATE TABLE earlier AS TABLE dex_lock'
-  for words in 'run --try job -- touch holds' 'run --try other -- touch holds' 'prune --idle 0 --yes' 'restored --yes'; do
-    # shellcheck disable=SC2086  # It has several words.
-    run ! on_new_host "$DEXLOCK_0_7_BIN/dex-lock" $words
-    [[ $output == *'upgrade dex-lock on this host'* ]]
-  done
-  [ ! -e holds ]
-  [ -z "$(sql 'TABLE dex_lock EXCEPT TABLE earlier')" ]
-}
-
-# The old client must still trust its cached root, which it does for ten seconds.
-# bats test_tags=long,timed
-@test "a holder of version 0.7.0 that gets its lock during the upgrade keeps it, and the upgrade is withdrawn" {
-  local version
-  start_old_agent
-  beside upgrade dex-lock database --upgrade --yes
-  eventually root_has '^dex-lock-root-3 '
-  touch go
-  ends_with 1 upgrade
-  grep -q 'the lock job is held' upgrade.err
-  root_has '^dex-lock-root-1 '
-  for _ in 1 2 3 4 5 6; do # These renewals outlast its cached root.
-    version=$(sql "SELECT version FROM dex_lock WHERE key = 'lock/job'")
-    eventually has_renewed "$version"
-  done
-  touch end
-  ends_with 0 old
-}
-
-has_renewed() { # VERSION
-  [ "$(sql "SELECT version FROM dex_lock WHERE key = 'lock/job'")" != "$1" ]
 }

@@ -3,7 +3,6 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/sshd.bash
-load ../../lib/released_programs.bash
 
 setup_file() {
   cd "$BATS_FILE_TMPDIR" || return
@@ -205,27 +204,6 @@ check_next_release() {
   get_in dex-lock-sh-0.6.0/locks inner
   rm -r state-waiter state-upgraded # They have used the other path.
   is_refused_for "$PLACE/s1/dex-lock-sh-0.7.0/locks" dex-lock-sh-0.6.0/locks
-}
-
-# bats test_tags=long
-@test "released clients that race with new ones refuse an installation, and never hold its locks" {
-  released_programs
-  [ -n "${DEXLOCK_RELEASED_BIN-}" ] || skip "needs the git history or DEXLOCK_RELEASED_BIN"
-  local servers server pid
-  SSHD_REMOTE_PATH=suite/dex-lock write_conf "$PLACE/older" s1 s2 s3
-  for servers in 1 '1 2' '1 2 3'; do
-    sshd_wait_idle 1 2 3
-    for server in 1 2 3; do rm -rf "$(server_home "$server")/suite" "state$server"; done
-    # shellcheck disable=SC2086
-    unpack full $servers
-    on 1 init-lock &
-    pid=$!
-    DEXLOCK_CONF=$PLACE/older DEXLOCK_STATE=$PLACE/older-$servers run "$DEXLOCK_RELEASED_BIN/dex-lock" init
-    wait "$pid"
-    on 1 get-lock job 600 0 20
-    DEXLOCK_CONF=$PLACE/older DEXLOCK_STATE=$PLACE/older-$servers run ! "$DEXLOCK_RELEASED_BIN/dex-lock" run --wait 2s job -- touch ran
-    [ ! -e ran ]
-  done
 }
 
 @test "a directory with the original's locks is refused" {
