@@ -39,7 +39,7 @@ END
 
 @test "a package that is down everywhere raises an alert, until an operator stops it" {
   run -3 dex-lock check failover/web
-  package web
+  PACKAGE_TIMEOUT=20 package web # check waits until it sees a renewal.
   supervise a web
   eventually is running a web
   run -0 dex-lock check failover/web --patience 60
