@@ -274,6 +274,7 @@ contend_while_pruning() {
   touch ssh
   up a
   for server in d1 s1 a; do
+    DEXLOCK_STATE=$PLACE/host-$server
     group_of "$server"
     dex-lock run old -- true
     [ "$server" != d1 ] || incarnation=$(<d1/incarnation)
