@@ -1,7 +1,7 @@
 // Our configuration files, read in one way whatever they configure.
 //
 // Editors save text in many ways: a byte-order mark is skipped, CRLF ends a line as LF does, and
-// a NUL byte is refused. A line is words between blanks; a # at the start of a word begins a comment;
+// NUL is refused. A line is words between blanks; a # at the start of a word begins a comment;
 // between '...' or "..." everything stands for itself. Where a value is the whole line, the same
 // holds for the value. What only looks like a blank or a quote is refused by its name.
 //
