@@ -219,7 +219,7 @@ planned_test(chaos.soak_small chaos 900 COMMAND ${tests}/chaos/soak --small ${bi
 planned_test(chaos.soak chaos 3600 COMMAND ${tests}/chaos/soak ${bin})
 
 # Mishaps on every kind of server and through every entry point. These tests need root.
-planned_test(mishaps.table mishaps 1200 COMMAND env DEXLOCK_LONG= ${tests}/stores/mishaps/table --third)
+planned_test(mishaps.table mishaps 1200 COMMAND env DEXLOCK_LONG= ${tests}/stores/mishaps/table --short)
 planned_test(mishaps.whole_table mishaps 5400 COMMAND ${tests}/stores/mishaps/table)
 
 planned_test(minimal-debian.12 minimal-debian 7200 COMMAND ${tests}/platforms/minimal-debian bookworm)

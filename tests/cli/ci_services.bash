@@ -55,14 +55,6 @@ END
   write_script ahead <<<'export AHEAD=$1 PATH=$PLACE/ahead:$PATH; shift; exec "$@"'
 }
 
-# Makes dex-lock look like version 0.5.0, which refuses the newer options of `reserve`.
-imitate_released_program() {
-  write_script dex-lock <<'END'
-case $* in --version) exec echo 'dex-lock 0.5.0' ;; *--renewed* | *--unless-stamped*) exit 64 ;; esac
-exec "$DEXLOCK_BIN/dex-lock" "$@"
-END
-}
-
 # Creates release.tar.gz with the layout of packaging/release, serves it at $url, and sets $checksum.
 # Its program appends each command to the file `calls`.
 serve_archive() {

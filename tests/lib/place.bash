@@ -173,13 +173,19 @@ now_ms() {
   echo "${uptime%.*}${uptime#*.}0"
 }
 
+# A lock that became free too early stays free, so only the tries just before MS need to be frequent.
 tries_until_held() {
-  local earliest=$1 deadline=$((SECONDS + PATIENCE)) at
+  local earliest=$1 deadline=$((SECONDS + PATIENCE)) at rest
   shift
   until "$@" >/dev/null; do
     if ((SECONDS >= deadline)); then
       echo "tries_until_held: never held: $*" >&2
       return 1
+    fi
+    rest=$(((earliest - $(now_ms)) / 2))
+    if ((rest >= 10)); then
+      printf -v rest 0.%03d $((rest < 500 ? rest : 500))
+      sleep "$rest"
     fi
   done
   at=$(now_ms)

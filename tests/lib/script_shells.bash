@@ -1,9 +1,7 @@
 # Runs a test's scripts against both clients and the direct mode, under several shells. A shell runs the scripts, and also
 # the shell client itself. Load place.bash, served.bash and missing.bash first.
 
-read -ra SHELLS <<<"dash bash busybox ksh93 ${DEXLOCK_LONG:+mksh yash posh zsh}"
-# The direct mode shares the code for owners, so it gets the other shells only in the long run.
-DIRECT_SHELLS=${DEXLOCK_LONG:+${SHELLS[*]}}
+read -ra SHELLS <<<"dash bash ${DEXLOCK_LONG:+busybox ksh93 mksh yash posh zsh}"
 
 script_shells_setup() {
   place_setup
@@ -23,11 +21,16 @@ script_shells_setup() {
 }
 
 # everywhere FUNCTION [SHELL...] runs it with the client first on PATH, the shell in $SH and an unused lock in $L.
+# The direct mode shares the code for owners. Outside the long run, it gets only dash, and only if no SHELL is named.
 everywhere() {
-  local check=$1 client shell command path=$PATH
+  local check=$1 client shell command path=$PATH direct=
   shift
-  [ $# -gt 0 ] || set -- "${SHELLS[@]}"
+  if [ $# -eq 0 ]; then
+    set -- "${SHELLS[@]}"
+    direct=dash
+  fi
   for shell; do
+    [[ -n ${DEXLOCK_LONG-} || " ${SHELLS[*]} " == *" $shell "* ]] || continue
     command -v "$shell" >/dev/null || skip_missing "$shell is not installed"
     mkdir -p "$shell"/{full,shell}
     ln -sf "$(command -v "$shell")" "$shell/sh"
@@ -44,7 +47,7 @@ everywhere() {
       export L=$client-$shell
       PATH=$PLACE/$shell/$client:$path "$check"
     done
-    [[ " ${DIRECT_SHELLS:-busybox} " == *" $shell "* ]] || continue
+    [[ -n ${DEXLOCK_LONG-} || $shell == "$direct" ]] || continue
     echo "the direct mode under $shell"
     L=direct-$shell PATH=$PLACE/$shell/shell:$path DEXLOCK_CONF=$PLACE/direct/conf LOCAL_SERVERS=$PLACE/direct \
       DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server "$check"

@@ -90,13 +90,13 @@ status_is() { # NAME PATTERN
 
 @test "a monitor whose longer stop timeout is refused gets the reason, and keeps the lock while its package stops" {
   add_node alpha
-  touch "$GATEWAYS"/s{1,2}/old
   on alpha dex-lock web 600 5 60 0
+  touch "$GATEWAYS"/s{1,2}/old
   for seconds in 400 800; do
     printf '#!/bin/sh\nexec /bin/date -d "%s seconds" "$@"\n' "$seconds" >alpha/tools/date
     chmod +x alpha/tools/date
     run -1 on alpha dex-lock web 600 50 60
-    [[ $output == *'cannot raise'* ]]
+    [[ $output == *'remain 600 s and 5 s'*'older than 0.8.0'* ]]
   done
   rm "$GATEWAYS"/s{1,2}/old
   on alpha dex-lock web 600 50 60

@@ -25,10 +25,11 @@ case "$*" in -V) exit 0 ;; *first.invalid*) gateway=first ;; *) gateway=second ;
 [ ! -f $gateway.down ] || exit 255
 [ ! -f $gateway.hung ] || exec sleep 60
 while read key value; do
-  case $key in call) call=$value ;; timeout) lease=$value ;; esac
+  case $key in call) call=$value ;; timeout) lease=$value ;; stop_timeout) stop=$value ;; esac
 done
 echo $gateway $call >last_call
 case $call in check | release) verdict=done ;; *) verdict=held ;; esac
+echo dex-lock-stop $stop
 echo dex-lock-gateway-1 $verdict abcdefabcdefabcdefabcdef 0123456789abcdef01234567 281474976710657 $lease end
 END
   chmod +x ssh

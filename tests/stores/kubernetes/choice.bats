@@ -61,20 +61,23 @@ selects() { # PATH NAMESPACE
   grep GET web.err | tail -n 1 | grep -F "GET ${1%/}/apis/coordination.k8s.io/v1/namespaces/$2/leases/"
 }
 
-@test "a kubeconfig is refused if kubectl and version 0.3.0 would use different locks" {
+@test "merge keys, tags, and repeated keys and names select the locks that kubectl would" {
   local settings
-  for settings in '<<: *other, cluster: a' 'cluster: a, namespace: one, <<: *other' \
-    'cluster: a, namespace: one, namespace: two' 'cluster: a, cluster: b, namespace: two' \
+  for settings in '<<: *other, cluster: a' 'cluster: a, namespace: one, namespace: two' \
     'cluster: a, <<: [{<<: {namespace: two}}, {namespace: default}]'; do
     with_context "$settings"
-    is_refused "config is ambiguous*it selects the namespace two at*0.3.0 reads it as the namespace * at $URL/a"
+    selects /a two
+  done
+  for settings in 'cluster: a, namespace: one, <<: *other' 'cluster: a, cluster: b, namespace: two'; do
+    with_context "$settings"
+    selects /b two
   done
   with_context 'cluster: a' 'current-context: other'
-  is_refused "is ambiguous"
+  selects /b two
   with_context 'cluster: a' '- {name: main, context: *other}'
-  is_refused "is ambiguous"
+  selects /b two
   with_context 'cluster: a, namespace: !!binary am9i'
-  is_refused "it selects the namespace job"
+  selects /a job
   with_context 'cluster: a, namespace: {{ namespace }}'
   is_refused "namespace is a list or a mapping"
 }
