@@ -42,6 +42,12 @@ function isRunning(pid) {
   }
 }
 
+/** @param {unknown} version */
+function isRecentEnough(version) {
+  const [major, minor] = String(version).split(".").map(Number);
+  return major > 0 || minor >= 8;
+}
+
 /** When the agent exits, every request that is still open receives an event called `ended`. */
 class Agent {
   /** @type {Set<Agent>} */
@@ -53,11 +59,8 @@ class Agent {
   variables;
   /** @type {Promise<void>} */
   #exit;
-  #needsLocal;
-  #namesGroup;
-  #namesSchema;
   /** @type {AgentEvent | undefined} */
-  #refusal; // This is the answer to every request if the agent is too old for the settings.
+  #refusal; // This is the answer to every request if the agent is too old.
   /** @type {Socket | null | undefined} */
   #input;
   /** @type {Socket | null | undefined} */
@@ -75,9 +78,6 @@ class Agent {
   /** @param {import("./settings.cjs").Settings} [settings] The default client has none, and uses the environment. */
   constructor(settings) {
     this.variables = settings ? undefined : new StartVariables();
-    this.#needsLocal = settings?.env.DEXLOCK_LOCAL === "1";
-    this.#namesGroup = (settings ? settings.env.DEXLOCK_AGENT_GROUP : process.env.DEXLOCK_GROUP) !== undefined;
-    this.#namesSchema = settings?.env.DEXLOCK_AGENT_LOCK_SCHEMA !== undefined;
     // Bun's pipes to a child cannot be detached from the event loop, so a program would never exit.
     if (process.versions.bun !== undefined) {
       throw new DexLockError(
@@ -110,9 +110,7 @@ class Agent {
     if (!isMainThread) {
       process.off("beforeExit", Agent.#reapAll).once("beforeExit", Agent.#reapAll);
     }
-    if (this.#needsLocal || this.#namesGroup || this.#namesSchema) {
-      this.#input?.cork(); // An older agent would ignore the setting, and could use the wrong servers.
-    }
+    this.#input?.cork(); // Requests wait for `hello`, because an old agent ignores settings and could act on other locks.
     this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
     this.#output?.on("error", () => {}).on("close", () => {
       this.close();
@@ -285,7 +283,7 @@ class Agent {
   #ping() {
     if (this.#pingedAt !== this.eventsReceived) {
       this.#pingedAt = this.eventsReceived;
-      this.notify({do: "remaining", lock: 0}); // Every version refuses this immediately.
+      this.notify({do: "remaining", lock: 0}); // The agent refuses this immediately.
     }
   }
 
@@ -312,13 +310,9 @@ class Agent {
       this.#pid = event.pid ?? this.process.pid;
       if (event.protocol !== PROTOCOL) {
         this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
-      } else if (this.#needsLocal && /^0\.[12]\./.test(event.version)) {
-        this.#refuse("a Client with local locks needs a dex-lock program newer than 0.2.0; upgrade it");
-      } else if (this.#namesGroup && !event.checks_group) {
-        const setting = this.variables ? "DEXLOCK_GROUP" : "the option 'group'";
-        this.#refuse(`${setting} needs a dex-lock program of version 0.8.0 or later; upgrade it`);
-      } else if (this.#namesSchema && !event.sets_schema) {
-        this.#refuse("the option 'lockSchema' needs a dex-lock program of version 0.8.0 or later; upgrade it");
+      } else if (!isRecentEnough(event.version)) {
+        this.#refuse(`${this.process.spawnfile} has version ${event.version ?? "unknown"}, but this package needs 0.8.0 ` +
+          "or later; upgrade that program as docs/upgrading.md describes");
       } else {
         this.#input?.uncork();
         this.variables?.watch(event.variables ?? []);

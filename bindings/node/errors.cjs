@@ -33,14 +33,9 @@ class AlreadyDone extends DexLockError {}
 
 class Superseded extends DexLockError {}
 
-// Version 0.2.0 threw a plain DexLockError in these two cases, and programs may compare its name.
-class NoMajority extends DexLockError {
-  name = "DexLockError";
-}
+class NoMajority extends DexLockError {}
 
-class OutcomeUnknown extends DexLockError {
-  name = "DexLockError";
-}
+class OutcomeUnknown extends DexLockError {}
 
 /** @type {Record<string, typeof DexLockError>} */
 const KINDS = {
@@ -54,28 +49,13 @@ const KINDS = {
   outcome_unknown: OutcomeUnknown,
 };
 
-// Older agents refuse these requests, which stand for the given features.
-const NEWER_REQUESTS = new Map([
-  ["acquire_ordered", "order needs"],
-  ["acquire_extended", "reservationKey (or DEXLOCK_AS), latest and recordOutcome need"],
-  ["inspect", "inspect() needs"],
-  ["last_job", "lastJob() needs"],
-  ["reserve", "reservations need"],
-  ["unreserve", "reservations need"],
-  ["list_reservations", "reservations need"],
-]);
-
 /**
  * Returns an answer of the agent, or throws if it is a refusal.
  * @param {import("./agent.cjs").AgentEvent} event
  */
 function checked(event) {
   if (event.event === "refused") {
-    const unknown = /^line \d+: (?:no request is called|unknown request) "(\w+)"$/.exec(event.text);
-    const feature = NEWER_REQUESTS.get(unknown?.[1] ?? "");
-    const version = unknown?.[1] === "inspect" ? "0.7.0" : "0.2.0";
-    const text = feature ? `${feature} a dex-lock program newer than ${version}; upgrade it` : event.text;
-    throw new (KINDS[event.error] ?? DexLockError)(text, event.error);
+    throw new (KINDS[event.error] ?? DexLockError)(event.text, event.error);
   }
   if (event.event === "ended") {
     throw new DexLockError(event.why);

@@ -75,14 +75,11 @@ function readOptions(name, all = {}) {
   if (options.once != null && typeof options.once !== "string") {
     throw new TypeError("once must be a string"); // JSON would turn a date into one.
   }
-  const reservation = keyOrDefault("reservationKey", reservationKey);
-  // An agent that is too old for an option refuses the newer requests instead of ignoring the option.
-  const olderRequest = options.order == null ? "acquire" : "acquire_ordered";
   /** @type {Record<string, unknown>} */
   const request = {
-    do: reservation !== undefined || options.latest || recordOutcome ? "acquire_extended" : olderRequest,
+    do: "acquire",
     name,
-    reservation_key: reservation,
+    reservation_key: keyOrDefault("reservationKey", reservationKey),
     command: `${basename(process.argv[1] ?? "node")} (pid ${process.pid})`,
     listen: Boolean(onWanted),
     reports_exit: true,

@@ -231,18 +231,29 @@ test("a schema needs PostgreSQL, and is not inherited", async (t) => {
   assert.throws(() => new Client({servers, lockSchema: undefined}), {code: "bad_config"});
 });
 
-test("an agent that would ignore `local`, `group` or `lockSchema` receives no request", async (t) => {
+test("an agent before 0.8.0 is refused, and receives no request", async (t) => {
   const old = join(newDirectory(), "dex-lock");
   writeFileSync(old, `#!/bin/bash
     read -rt 0.2 && touch "$0.asked"
-    echo '{"event":"hello","protocol":1,"version":"0.2.0"}'
+    echo '{"event":"hello","protocol":1,"version":"0.7.12"}'
     read -r && touch "$0.asked"
   `, {mode: 0o755});
-  const client = open(t, {local: true, env: {DEXLOCK_PROGRAM: old}});
-  await assert.rejects(client.lock("x"), {code: "bad_config", message: /newer than 0.2.0/});
-  const named = open(t, {...onServers(), group: "abc", env: {DEXLOCK_PROGRAM: old}});
-  await assert.rejects(named.lock("x"), {code: "bad_config", message: /0.8.0 or later/});
-  const inSchema = open(t, {...onServers(), lockSchema: "locks", env: {DEXLOCK_PROGRAM: old}});
-  await assert.rejects(inSchema.lock("x"), {code: "bad_config", message: /'lockSchema' needs .* 0.8.0 or later/});
+  const client = open(t, {...onServers(), env: {DEXLOCK_PROGRAM: old}});
+  const refusal = {code: "bad_config", message: /dex-lock has version 0.7.12, .* 0.8.0 or later; upgrade/};
+  await assert.rejects(client.lock("x"), refusal);
+  await assert.rejects(client.unreserve("x", "p1"), refusal);
+  const program = startNode(`await dexlock.lock("x").catch(({code}) => console.log(code));`, {DEXLOCK_PROGRAM: old});
+  assert.equal(await program.said(), "bad_config");
   assert.ok(!existsSync(`${old}.asked`));
+});
+
+test("later agents are accepted", async (t) => {
+  for (const version of ["0.8.0", "0.10.0", "1.0.0"]) {
+    const program = join(newDirectory(), "dex-lock");
+    writeFileSync(program, `#!/bin/sh
+      echo '{"event":"hello","protocol":1,"version":"${version}"}'
+      dex-lock agent | { read -r hello; cat; }
+    `, {mode: 0o755});
+    await open(t, {...onServers(), env: {DEXLOCK_PROGRAM: program}}).withLock(version, () => {});
+  }
 });

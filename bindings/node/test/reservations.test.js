@@ -3,8 +3,6 @@
 import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
 import {once} from "node:events";
-import {writeFileSync} from "node:fs";
-import {join} from "node:path";
 import {test} from "node:test";
 
 import * as dexlock from "../dexlock.js";
@@ -101,23 +99,6 @@ test("process.exit() supplies the stored status", async () => {
   }
 });
 
-test("an old agent is never asked to ignore an option", async () => {
-  const old = join(process.env.HOME, "old-agent.cjs");
-  writeFileSync(old, `#!${process.execPath}
-    require("node:readline").createInterface({input: process.stdin}).on("line", (line) => {
-      const request = JSON.parse(line);
-      const text = 'line 1: no request is called "' + request.do + '"';
-      console.log(JSON.stringify({event: "refused", id: request.id, error: "bad_argument", text}));
-    });`, {mode: 0o755});
-  const program = startNode(`
-    const calls = [{}, {reservationKey: "p1"}, {latest: true}, {recordOutcome: true}].map((one) => dexlock.lock("x", one));
-    process.env.DEXLOCK_AS = "p1";
-    calls.push(...["lock", "reserve", "unreserve", "listReservations", "lastJob"].map((name) => dexlock[name]("x")));
-    console.log((await Promise.allSettled(calls)).map(({reason}) => Number(/newer than 0.2.0/.test(reason))).join(""));
-  `, {DEXLOCK_PROGRAM: old});
-  assert.equal(await program.said(), "011111111");
-});
-
 test("the outcome is unknown if the agent dies", async () => {
   await dexlock.reserve("k", {key: "p1"});
   await assert.rejects(dexlock.reserve("k", {key: "p2", onWaiting: () => signalAgent("SIGKILL")}),
@@ -127,5 +108,6 @@ test("the outcome is unknown if the agent dies", async () => {
 
 test("an outage does not look like a busy lock", async () => {
   signalServers("SIGKILL");
-  await assert.rejects(dexlock.reserve("k", {key: "p2", wait: 0}), dexlock.NoMajority);
+  await assert.rejects(dexlock.reserve("k", {key: "p2", wait: 0}), (error) =>
+    error instanceof dexlock.NoMajority && error.name === "NoMajority");
 });

@@ -26,11 +26,6 @@ class AcquireRequest:
         }
         self.is_once = keys["once"] is not None
         self.records_outcome = bool(keys.pop("record_outcome", False))
-        # An agent that is too old for an option refuses these requests instead of ignoring the option.
-        if self.records_outcome or keys.get("latest") or reservation_key is not None:
-            self.do = "acquire_extended"
-        else:
-            self.do = "acquire" if keys.get("order") is None else "acquire_ordered"
-        # Every agent treats these values like a missing key.
+        # The agent treats these values like a missing key.
         self.keys = encode_keys({key: value for key, value in keys.items()
                                  if value is not None and value is not False and value != []})

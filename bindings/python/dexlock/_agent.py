@@ -16,7 +16,7 @@ import subprocess
 import sys
 import threading
 import traceback
-from typing import Any, Callable, Dict, Optional, Set, Tuple
+from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
 from ._cleanup import run_due_cleanups
 from ._clock import now_ms, require_clock
@@ -26,7 +26,8 @@ from ._exit import AgentEnds
 from ._flag import Flag
 from ._green import has_greenlets, raise_in_main_greenlet
 from ._handlers import is_from_handler
-from ._program import PROTOCOL, cannot_run, choose_program
+from ._hello import await_hello
+from ._program import cannot_run, choose_program
 from ._request_pipe import RequestPipe
 from ._settings import Settings
 from ._variables import StartVariables
@@ -52,8 +53,8 @@ def _request_line(number: int, do: str, keys: bytes) -> bytes:
     return b'{"id":%d,"do":"%b"%b,"warn_local":true}\n' % (number, do.encode(), keys)
 
 
-def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes], int, int]:
-    """Returns the agent, and the descriptors of its input and its output."""
+def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes], int, int, List[str]]:
+    """Returns the agent, the descriptors of its input and its output, and the variables that its servers depend on."""
     require_clock()
     program = choose_program(settings)
     directory = None if settings is None else settings.start_directory()
@@ -71,9 +72,13 @@ def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes
                                        cwd=directory, start_new_session=True)
         except OSError as error:
             raise cannot_run(program.path, error) from error
+        ours.callback(process.wait)
+        ours.callback(process.kill)
+        theirs.close()
+        os.set_blocking(events, False)
+        variables = await_hello(program.path, events)
         ours.pop_all()
-    os.set_blocking(events, False)
-    return process, requests, events
+    return process, requests, events, variables
 
 
 class Agent:
@@ -96,7 +101,9 @@ class Agent:
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
         self.variables = StartVariables() if settings is None else None
-        self._process, requests, events = _start_process(settings)
+        self._process, requests, events, names = _start_process(settings)
+        if self.variables is not None:
+            self.variables.watch(names)
         self._output = open_event_pipe(events)
         self._input = RequestPipe(requests)
         self._thread = threading.Thread(target=self._listen, name="dex-lock agent", daemon=True)
@@ -143,7 +150,7 @@ class Agent:
         """Makes the agent send an event, unless it has been silent since the previous ping."""
         events = self.events_received
         if events != self._pinged_at:
-            self.notify("remaining", lock=0)  # Every version refuses this immediately.
+            self.notify("remaining", lock=0)  # The agent refuses this immediately.
             self._pinged_at = events
 
     def expects(self, number: int) -> bool:
@@ -265,12 +272,7 @@ class Agent:
         self.events_received += 1
         kind = event["event"]
         number = event.get("id", 0)
-        if kind == "hello" and event["protocol"] != PROTOCOL:
-            self._why_ended = "it uses protocol %s, but this package needs %s" % (event["protocol"], PROTOCOL)
-            self._process.kill()
-        elif kind == "hello" and self.variables is not None:
-            self.variables.watch(event.get("variables", ()))
-        elif kind == "renewed":
+        if kind == "renewed":
             for lock, deadline in event["deadlines"]:
                 if lock in self.deadlines:
                     self.deadlines[lock] = deadline

@@ -1,7 +1,7 @@
 """Validation of the arguments of a lock.
 
-An argument that is wrong but harmless causes a warning, because version 0.2.0 accepted it. The agent checks the limits
-of values and which options exclude each other.
+An argument that is wrong but harmless causes a warning. The agent checks the limits of values and which options exclude
+each other.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _TYPES: Dict[str, Tuple[type, str]] = {
 
 
 class _WrongType(Error, TypeError):
-    """Version 0.2.0 raised Error for some wrong types and TypeError for others."""
+    """A caller may catch either class."""
 
 
 def warn(text: str) -> None:

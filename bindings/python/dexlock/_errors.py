@@ -66,20 +66,7 @@ _KINDS: Dict[str, Type[Error]] = {
 }
 
 
-# Each request stands for a feature, and agents up to the given version refuse it.
-_NEWER_REQUESTS = {
-    "acquire_ordered": ("order needs", "0.2.0"),
-    "acquire_extended": ("reservation_key (or DEXLOCK_AS), latest and record_outcome need", "0.2.0"),
-    "last_job": ("last_job() needs", "0.2.0"),
-    **dict.fromkeys(["reserve", "unreserve", "list_reservations"], ("reservations need", "0.2.0")),
-    "inspect": ("inspect() needs", "0.7.0"),
-}
-
-
 def error_of(event: Dict[str, Any]) -> Error:
     """Returns the exception for a `refused` event."""
     code, text = str(event.get("error")), str(event.get("text"))
-    for request, (feature, version) in _NEWER_REQUESTS.items():
-        if code == "bad_argument" and text.endswith(('is called "%s"' % request, 'request "%s"' % request)):
-            text = "%s a dex-lock program newer than %s; upgrade it" % (feature, version)
     return _KINDS.get(code, Error)(text, code)

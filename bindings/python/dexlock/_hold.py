@@ -80,7 +80,7 @@ class Hold:
         self._is_once = request.is_once
         self._records_outcome = request.records_outcome
         self._is_job = request.is_once or request.records_outcome
-        self.agent.ask_encoded(self._number, request.do, self._on_event, request.keys)
+        self.agent.ask_encoded(self._number, "acquire", self._on_event, request.keys)
 
     def wait(self, settled: Flag, expected: Optional[float]) -> None:
         self.agent.read_reply(self._number, settled)
@@ -197,14 +197,9 @@ class Hold:
 
     def abandon(self) -> None:
         """Lets the lease expire, because work may still be running."""
-        def on_answer(event: Event) -> None:
-            self.agent.forget(number)
-            if event["event"] == "refused":  # The agent of version 0.2.0 can only release it.
-                self.agent.notify("cancel", request=self._number)
-
         self._is_abandoned = True
         number = self.agent.new_id()
-        self.agent.ask(number, "abandon", on_answer, lock=self._number)
+        self.agent.ask(number, "abandon", lambda event: self.agent.forget(number), lock=self._number)
         self.forget()
 
     def begin_release(self) -> None:

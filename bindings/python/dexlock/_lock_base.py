@@ -246,7 +246,7 @@ class LockBase(Connected):
         if wait == 0 or (wait is not None and self._is_exclusive()) or not self._is_held_by(caller, blocks_thread):
             return False
         hold = self._hold
-        # Released versions let another thread end this wait, which is a common way to use a semaphore.
+        # Another thread may end this wait, which is a common way to use a semaphore.
         may_be_released = blocks_thread and not self._is_exclusive() and hold is not None and not hold.is_in_block
         if wait is not None or may_be_released:
             _arguments.warn(self._second_acquisition("waits until another thread or task releases it"))

@@ -12,7 +12,7 @@ import os
 import pwd
 import subprocess
 import sys
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Dict, List, NamedTuple, Optional
 
 from ._errors import Error
 from ._settings import Settings
@@ -33,21 +33,7 @@ class Program(NamedTuple):
 
 
 def choose_program(settings: Optional[Settings] = None) -> Program:
-    program = _find_program(None if settings is None else settings.environment())
-    if settings is not None and ("DEXLOCK_LOCAL", "1") in settings:
-        if str((_probe(program.path) or {}).get("version")).startswith("0.2."):  # It would use configured servers.
-            raise Error("local=True needs a dex-lock program newer than 0.2.0; upgrade " + program.path, "bad_config")
-    names_group = "DEXLOCK_GROUP" in os.environ if settings is None else "DEXLOCK_AGENT_GROUP" in dict(settings)
-    if names_group and not (_probe(program.path) or {}).get("checks_group"):
-        raise Error("%s needs a dex-lock program of version 0.8.0 or later; upgrade %s"
-                    % ("DEXLOCK_GROUP" if settings is None else "the option group", program.path), "bad_config")
-    if "DEXLOCK_AGENT_LOCK_SCHEMA" in dict(settings or ()) and not (_probe(program.path) or {}).get("sets_schema"):
-        raise Error("the option lock_schema needs a dex-lock program of version 0.8.0 or later; upgrade "
-                    + program.path, "bad_config")
-    return program
-
-
-def _find_program(environment: Optional[Dict[str, str]]) -> Program:
+    environment = None if settings is None else settings.environment()
     named = os.environ.get("DEXLOCK_PROGRAM")
     if named:
         return Program(named, environment)
@@ -64,10 +50,10 @@ def _find_program(environment: Optional[Dict[str, str]]) -> Program:
         start = _start_of(path)
         if start == LAUNCHER_START:
             continue
-        hello = _probe(path)
-        if hello:
+        has_agent = _probe(path)
+        if has_agent:
             return Program(path, environment)
-        if hello is not None:
+        if has_agent is not None:
             if start.startswith(b"#!"):
                 _require_explicit_servers(
                     "%s is a script that does not start a compatible agent, and it may select its own lock servers"
@@ -108,8 +94,8 @@ def _start_of(path: str) -> bytes:
         raise cannot_run(path, error) from error
 
 
-def _probe(path: str) -> Optional[Dict[str, Any]]:
-    """Returns the agent's `hello`, which is empty if it is incompatible, or None for a shim without a program."""
+def _probe(path: str) -> Optional[bool]:
+    """Returns whether the program's agent uses our protocol, or None for a shim without a program."""
     try:
         # With an empty DEXLOCK_CONF, the agent contacts no server.
         done = subprocess.run([path, "agent"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -122,8 +108,8 @@ def _probe(path: str) -> Optional[Dict[str, Any]]:
         raise cannot_run(path, error) from error
     with contextlib.suppress(ValueError, KeyError, TypeError):
         hello = json.loads(done.stdout.partition(b"\n")[0])
-        return dict(hello) if hello["event"] == "hello" and hello["protocol"] == PROTOCOL else {}
-    return None if done.returncode == COMMAND_NOT_FOUND and path.endswith("/shims/dex-lock") else {}
+        return bool(hello["event"] == "hello" and hello["protocol"] == PROTOCOL)
+    return None if done.returncode == COMMAND_NOT_FOUND and path.endswith("/shims/dex-lock") else False
 
 
 def _configuration_of(program: str) -> str:

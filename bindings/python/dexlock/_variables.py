@@ -40,7 +40,7 @@ class StartVariables:
         self._warn_of_changes()
 
     def watch(self, names: Iterable[str]) -> None:
-        """Adds the variables of the configured servers. Calls may have been made before the agent named them."""
+        """Adds the variables of the configured servers."""
         self._unreported.update(dict.fromkeys(names, True))
         self._warn_of_changes()
 

@@ -215,12 +215,31 @@ atexit.register(lambda: print([lock.store_value("still held") for lock in held])
 """ + TWO_CLIENTS))
         self.output_of(TWO_CLIENTS)
 
-    def test_local_locks_are_refused_with_an_agent_that_would_ignore_the_choice(self):
-        program = self.place / "old-agent"
-        program.write_text("""#!/bin/sh\necho '{"event":"hello","protocol":1,"version":"0.2.0"}'\n""")
+    def imitate_version(self, version):
+        """The real agent then reports this version, and its requests are copied to the file that is returned."""
+        program = self.place / "agent"
+        program.write_text("""#!/bin/sh
+echo '{"event":"hello","protocol":1,"version":"%s"}'
+tee -a "$0.requests" | dex-lock agent | { read -r hello; cat; }
+""" % version)
         program.chmod(0o755)
         os.environ["DEXLOCK_PROGRAM"] = str(program)
-        self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", self.local().lock("x").acquire)
+        return self.place / "agent.requests"
+
+    def test_an_agent_before_0_8_0_is_refused_and_receives_no_request(self):
+        requests = self.imitate_version("0.7.12")
+        for lock in (dexlock.Lock("x"), self.local().lock("x")):
+            with self.assertRaisesRegex(dexlock.Error, "version 0.7.12, .* 0.8.0 or later; upgrade") as refusal:
+                lock.acquire()
+            self.assertEqual("bad_config", refusal.exception.code)
+        self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", dexlock.unreserve, "x", "p1")
+        self.assertFalse(requests.exists() and requests.read_text())
+
+    def test_later_agents_are_accepted(self):
+        for version in ("0.8.0", "0.10.0", "1.0.0"):
+            requests = self.imitate_version(version)
+            with self.native() as client, client.lock(version):
+                eventually(lambda: version in requests.read_text())
 
     def test_a_client_checks_its_own_group_and_no_other(self):
         servers = "dir:%s/named" % self.place
@@ -232,16 +251,6 @@ atexit.register(lambda: print([lock.store_value("still held") for lock in held])
         with self.client(servers, group=str(refusal.exception).split("belongs to group ")[1][:24]).lock("x"):
             pass
         self.assertRaisesRegex(dexlock.Error, "group is empty", dexlock.Client, servers, group=None)
-
-    def test_a_group_or_schema_is_refused_with_an_agent_that_would_ignore_it(self):
-        program = self.place / "old-agent"
-        program.write_text("""#!/bin/sh\necho '{"event":"hello","protocol":1,"version":"0.7.0"}'\n""")
-        program.chmod(0o755)
-        os.environ["DEXLOCK_PROGRAM"] = str(program)
-        client = self.client(config_dir=self.place, group="abc")
-        self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", client.lock("x").acquire)
-        client = self.client(config_dir=self.place, lock_schema="locks")
-        self.assertRaisesRegex(dexlock.Error, "lock_schema needs .* 0.8.0 or later", client.lock("x").acquire)
 
     def test_a_schema_needs_postgresql_and_is_not_inherited(self):
         servers = "dir:%s/store" % self.place

@@ -147,7 +147,7 @@ class JobTest(PlaceTest):
         asked = self.place / "asked"
         program = self.place / "dex-lock"
         program.write_text("""#!/bin/sh
-echo '{"event":"hello","protocol":1}'
+echo '{"event":"hello","protocol":1,"version":"0.8.0"}'
 read -r line
 cat <<'END'
 {"event":"held","id":1,"token":1,"tokens":{"x":1},"deadline_ms":%d,"previous":null}

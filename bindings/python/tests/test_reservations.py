@@ -4,7 +4,6 @@ import asyncio
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -12,15 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 import dexlock
 
 from place import PlaceTest, eventually
-
-# This replies as the agent of version 0.2.0 does to a request that it does not know.
-OLD_AGENT = """#!%s
-import json, sys
-print(json.dumps({"event": "hello", "protocol": 1, "version": "0.2.0"}), flush=True)
-for request in map(json.loads, sys.stdin):
-    text = 'line 1: no request is called "%%s"' %% request["do"]
-    print(json.dumps({"event": "refused", "id": request["id"], "error": "bad_argument", "text": text}), flush=True)
-""" % sys.executable
 
 
 def command(*words):
@@ -134,20 +124,6 @@ print(dexlock.list_reservations("x"))
         with self.assertRaises(dexlock.OutcomeUnknown):
             dexlock.reserve("x", "p2", on_wait=lambda why: self.signal_agent(signal.SIGKILL))
         self.assertEqual(["p1"], [one.key for one in dexlock.list_reservations("x")])
-
-    def test_an_old_agent_is_never_asked_to_ignore_an_option(self):
-        program = self.place / "old-agent"
-        program.write_text(OLD_AGENT)
-        program.chmod(0o755)
-        os.environ["DEXLOCK_PROGRAM"] = str(program)
-        options = [{"reservation_key": "p1"}, {"latest": True}, {"record_outcome": True}]
-        for lock in [dexlock.Lock("x", **one) for one in options]:
-            self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", lock.acquire)
-        self.assertRaisesRegex(dexlock.Error, 'called "acquire"', dexlock.Lock("x").acquire)
-        os.environ["DEXLOCK_AS"] = "p1"
-        for call in (dexlock.reserve, dexlock.unreserve, dexlock.list_reservations, dexlock.last_job,
-                     lambda name: dexlock.Lock(name).acquire()):
-            self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", call, "x")
 
     def test_only_the_latest_waiter_follows_the_holder(self):
         def deploy(order, waits):
