@@ -23,7 +23,6 @@ const RENEWER_LOG = "renewer.log";
  * @property {number} [since] When the reservation was made, if it was confirmed.
  * @property {number} [until] When the reservation expires, as last confirmed.
  * @property {boolean} [renews]
- * @property {boolean} [trustsClocks] Whether the program is too old to protect a reservation from wrong clocks.
  * @property {string} [contests] The note, if the job has waited for another deployment with the same key.
  * @property {boolean} [lost] Whether the reservation had ended before the job did.
  */

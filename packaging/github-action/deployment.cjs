@@ -2,12 +2,11 @@
 // A stamp at the end of the reservation's note names the attempt and the job that has started the deployment.
 "use strict";
 
-const {randomInt} = require("node:crypto");
 const {setTimeout: sleep} = require("node:timers/promises");
 const {jobKey} = require("./keys.cjs");
 const {dexLock, isReliable, reservationIn, show} = require("./program.cjs");
 const {annotate, input} = require("./runner.cjs");
-const {RETRY_MS, TAKEOVER_MS} = require("./timing.cjs");
+const {RETRY_MS} = require("./timing.cjs");
 
 const ATTEMPT = `attempt-${process.env.GITHUB_RUN_ATTEMPT || 1}`;
 const CONTESTED = `${ATTEMPT}-contested`;
@@ -77,24 +76,8 @@ async function read({lock, key}) {
 }
 
 /**
- * Returns true if this job was the first to make `made`, with a program that cannot check the stamp itself.
- * @param {import("./claim.cjs").Claim} claim
- * @param {Reservation} made
- * @param {{length: number, began: number, existing?: Reservation}} attempt
- */
-async function seemsFirst(claim, made, {length, began, existing}) {
-  // Only a new reservation has exactly the requested length, unless two jobs have drawn the same one.
-  if (made.until_ms - made.since_ms === length) return true;
-  // An earlier attempt has left the reservation behind, and the last job to stamp it takes it over. A job that was
-  // too slow must not, because another may already have checked its own stamp.
-  if (made.since_ms !== existing?.since_ms || performance.now() - began >= TAKEOVER_MS) return false;
-  await sleep(TAKEOVER_MS);
-  return stampOf(await read(claim)) === ownStamp();
-}
-
-/**
  * Waits until this job is the only one of its attempt that has started a deployment with the key, and returns the
- * reservation, which may be short. Returns null if the time in the input "wait" has passed.
+ * reservation. Returns null if the time in the input "wait" has passed.
  * @param {import("./claim.cjs").Claim} claim
  * @param {string} text The note.
  * @param {(options: Record<string, string>) => Promise<?Reservation>} request Runs `reserve`.
@@ -109,15 +92,11 @@ async function takeTurn(claim, text, request, update) {
     // An earlier step of this job has started the deployment.
     if (round === 0 && existing && stampOf(existing) === stamp) return existing;
     if (!stampOf(existing)) {
-      // `reserve` rounds up to whole seconds.
-      const length = 1000 * randomInt(31, 60);
       const wait = round && input("wait") ? `${Math.max(0, Math.round(deadline - began))}ms` : input("wait");
-      const options = {wait, note: stamped(text, stamp)};
-      const made = await request(claim.trustsClocks ? {...options, for: `${length}ms`}
-        : {...options, "for": input("for"), "unless-stamped": `${ATTEMPT}-`});
-      if (made && (!claim.trustsClocks || await seemsFirst(claim, made, {length, began, existing}))) return made;
+      const made = await request({wait, "note": stamped(text, stamp), "for": input("for"), "unless-stamped": `${ATTEMPT}-`});
+      if (made) return made;
       // Before the deadline, only another job's stamp makes the request fail.
-      if (!made && performance.now() >= deadline && !stampOf(await read(claim))) {
+      if (performance.now() >= deadline && !stampOf(await read(claim))) {
         update({contests: undefined});
         return null;
       }

@@ -6,6 +6,7 @@ const {createHash} = require("node:crypto");
 const fs = require("node:fs");
 const path = require("node:path");
 const {setTimeout: sleep} = require("node:timers/promises");
+const {checkVersion} = require("./program.cjs");
 const {log, privateDirectory, publish} = require("./runner.cjs");
 const {RETRY_MS} = require("./timing.cjs");
 
@@ -66,7 +67,7 @@ async function install(archive, checksum) {
     throw new Error(`cannot unpack the archive (${tar.stderr ?? tar.error}); it must be a .tar.gz file, ` +
       "and the runner needs tar and gzip");
   }
-  if (spawnSync(path.join(bin, "dex-lock"), ["--version"]).status !== 0) {
+  if (!checkVersion(path.join(bin, "dex-lock"))) {
     throw new Error(`the archive has no dex-lock that runs on ${process.platform} ${process.arch}; ` +
       "use dex-lock-VERSION-linux-ARCH.tar.gz on a Linux runner of that architecture");
   }

@@ -11,7 +11,7 @@ const {installWrapper} = require("./early_end.cjs");
 const {finish} = require("./finish.cjs");
 const {install} = require("./install.cjs");
 const {exportKey, jobKey, runAddress, runKey} = require("./keys.cjs");
-const {dexLock, isLocal, isReliable, reservationIn, show, trustsClocks} = require("./program.cjs");
+const {checkVersion, dexLock, isLocal, isReliable, reservationIn, show} = require("./program.cjs");
 const {annotate, input, log, privateDirectory, publish, runStep} = require("./runner.cjs");
 const {RENEWED_FOR_MS} = require("./timing.cjs");
 
@@ -84,7 +84,7 @@ async function reserve(claim, mode, existing) {
   update({});
   publish("GITHUB_STATE", `claim=${directory}`);
 
-  const command = ["reserve", "--json", ...(renews && !claim.trustsClocks ? ["--renewed"] : [])];
+  const command = ["reserve", "--json", ...(renews ? ["--renewed"] : [])];
   /** @returns {Promise<?import("./program.cjs").Reservation>} Null means that the lock is busy. */
   const request = async (/** @type {Record<string, string>} */ options) => {
     const settings = {options: {as: key, of, ...options}, onStart: (/** @type {number} */ pid) => update({pid})};
@@ -93,9 +93,6 @@ async function reserve(claim, mode, existing) {
     if (status === 0) return JSON.parse(stdout).reservation;
     throw new Error(`cannot reserve ${lock}; correct the problem that dex-lock has printed in this step's log`);
   };
-  if (claim.trustsClocks && (renews || mode === "start")) {
-    log("this version of dex-lock lets a runner with a wrong clock take the reservation; use 0.6.0 or later everywhere");
-  }
   const text = input("note") || runAddress().slice(-ADDRESS_LIMIT);
   const options = {for: input("for") || `${RENEWED_FOR_MS}ms`, wait: input("wait"), note: text};
   if (mode === "start") {
@@ -152,6 +149,8 @@ runStep(async () => {
     await install(input("archive"), input("sha256"));
     // The new program is ahead of the existing wrappers on PATH.
     for (const directory of earlierClaims().filter((earlier) => load(earlier).renews)) installWrapper(directory);
+  } else {
+    checkVersion();
   }
   if (mode === "install") return;
   if (mode === "end") return end(lock);
@@ -169,6 +168,6 @@ runStep(async () => {
   // If an earlier step of this job has made the reservation, its post step runs last and releases it.
   const releases = mode === "job" && !existing;
   const claim = {lock, key, releases, env: process.env, group: view.group, of: input("of"), renews: !input("for")};
-  await reserve({...claim, unread: !isReliable(view), trustsClocks: trustsClocks()}, mode, existing);
+  await reserve({...claim, unread: !isReliable(view)}, mode, existing);
   exportKey(key);
 });

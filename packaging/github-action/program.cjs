@@ -14,9 +14,14 @@ const STOP_LIMIT_MS = 7000;
  *            servers: {name: string, trouble: ?string, lock: ?object}[]}} View
  */
 
-/** Returns true if the program lacks `reserve --renewed` and `--unless-stamped`, as versions up to 0.5.0 do. */
-function trustsClocks() {
-  return /^dex-lock 0\.[0-5]\./.test(spawnSync("dex-lock", ["--version"], {encoding: "utf8"}).stdout ?? "");
+/** Throws if the program is too old. Returns false if it does not run. */
+function checkVersion(program = "dex-lock") {
+  const {status, stdout} = spawnSync(program, ["--version"], {encoding: "utf8"});
+  if (/^dex-lock 0\.[0-7]\./.test(stdout ?? "")) {
+    throw new Error(`this runner has ${stdout.trim()}, but the action needs 0.8.0 or later; upgrade it as ` +
+      'docs/upgrading.md describes, or set the inputs "archive" and "sha256" to a newer release');
+  }
+  return status === 0;
 }
 
 /**
@@ -104,4 +109,4 @@ async function isIntact({lock, key, env, group, since}, limit) {
   return !reservation && group && view.group !== group ? null : reservation?.since_ms === since;
 }
 
-module.exports = {dexLock, isIntact, isLocal, isReliable, reservationIn, show, trustsClocks};
+module.exports = {checkVersion, dexLock, isIntact, isLocal, isReliable, reservationIn, show};

@@ -22,9 +22,8 @@ async function renew(claim) {
   const {lock, key, of = "", since} = claim;
   const intact = await isIntact(claim, RENEWAL_LIMIT_MS);
   if (!intact) return intact === false ? {lost: true} : null;
-  const command = ["reserve", "--json", ...(claim.trustsClocks ? [] : ["--renewed"])];
   const options = {as: key, for: `${RENEWED_FOR_MS}ms`, of, wait: "10"};
-  const {status, stdout} = await dexLock(command, lock, {options, limit: RENEWAL_LIMIT_MS});
+  const {status, stdout} = await dexLock(["reserve", "--json", "--renewed"], lock, {options, limit: RENEWAL_LIMIT_MS});
   if (status !== 0) return null;
   const {reservation} = JSON.parse(stdout);
   if (reservation.since_ms === since) return {until: reservation.until_ms};

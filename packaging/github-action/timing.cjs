@@ -12,5 +12,4 @@ module.exports = {
   RETRY_MS: 3000 / SPEED,
   // GitHub ends a canceled job after five minutes.
   RELEASE_LIMIT_MS: 240_000 / SPEED,
-  TAKEOVER_MS: 15_000 / SPEED,
 };

@@ -74,44 +74,20 @@
       fi
       command -v dex-lock >/dev/null ||
         dex_lock_fail "the program was not found; install it on PATH, or set LOCK_ARCHIVE and LOCK_SHA256"
+      dex_lock_version=$(dex-lock --version) || :
+      case $dex_lock_version in 'dex-lock 0.'[0-7].*)
+        dex_lock_fail "this runner has $dex_lock_version, but the template needs 0.8.0 or later; upgrade it as" \
+          "docs/upgrading.md describes, or set LOCK_ARCHIVE and LOCK_SHA256 to a newer release" ;;
+      esac
     - |
       # Define how the reservation is made and renewed.
       dex_lock_reserve() { dex-lock reserve --json ${LOCK_OF:+"--of=$LOCK_OF"} "$@" -- "$LOCK_NAME"; }
       dex_lock_short=$((120 / dex_lock_speed))
-      # Versions up to 0.5.0 lack the options that protect a reservation from wrong clocks.
-      case $(dex-lock --version) in 'dex-lock 0.'[0-5].*) dex_lock_is_safe= ;; *) dex_lock_is_safe=1 ;; esac
       # A server can accept the connection and still fail to read the lock. The wrapper has a copy of this check.
       dex_lock_is_reliable() {
         dex_lock_is_reachable || return
         dex_lock_rest=${dex_lock_view#*\"needed\":}
         [ "$(printf %s "$dex_lock_view" | grep -o '"trouble":null,"lock":{' | wc -l)" -ge "${dex_lock_rest%%[!0-9]*}" ]
-      }
-      dex_lock_second_start() {
-        dex_lock_fail "another job of this pipeline has started a deployment with the lock; give each deployment its" \
-          "own LOCK_ID, or set LOCK_MODE to continue if both jobs belong to one deployment"
-      }
-      # An older program cannot check the stamp itself. This makes a short reservation, and fails unless it is new.
-      # Only a new reservation has exactly the requested length.
-      dex_lock_try_start() {
-        # The program rounds a length up to whole seconds.
-        dex_lock_length=$(((31 + CI_JOB_ID % 29) / dex_lock_speed * 1000))
-        dex_lock_made=$(dex_lock_reserve --for="${dex_lock_length}ms" ${dex_lock_wait:+"--wait=$dex_lock_wait"}) || {
-          dex_lock_status=$?
-          dex_lock_read && dex_lock_has "$DEXLOCK_AS" || exit "$dex_lock_status"
-          return 1
-        }
-        [ $(($(dex_lock_field until_ms "$dex_lock_made") - $(dex_lock_field since_ms "$dex_lock_made"))) = "$dex_lock_length" ]
-      }
-      # After a lost reply, the short reservation is this job's own, and expires. Another job would stamp it instead.
-      dex_lock_await_expiry() {
-        dex_lock_deadline=$(($(dex_lock_clock) + 60 / dex_lock_speed + 5))
-        while [ "$(dex_lock_clock)" -lt "$dex_lock_deadline" ]; do
-          if dex_lock_read && dex_lock_is_reliable; then
-            dex_lock_has "$DEXLOCK_AS" || return 0
-            [ -z "$(dex_lock_find_stamp)" ] || return 1
-          fi
-          sleep 1
-        done
       }
       # Stores a value for another process, which never sees half of it.
       dex_lock_store() { echo "$2" >"$dex_lock_files/$1.new" && mv "$dex_lock_files/$1.new" "$dex_lock_files/$1"; }
@@ -122,7 +98,7 @@
           return 2
         }
         [ "$(dex_lock_field since_ms "$dex_lock_view")" = "$dex_lock_since" ] || return 1
-        dex_lock_made=$(dex_lock_reserve --for="$dex_lock_short" --wait=10 ${dex_lock_is_safe:+--renewed}) || return 2
+        dex_lock_made=$(dex_lock_reserve --for="$dex_lock_short" --wait=10 --renewed) || return 2
         [ "$(dex_lock_field since_ms "$dex_lock_made")" != "$dex_lock_since" ] || return 0
         # The reservation has ended since the check, and the request has made a new one.
         dex-lock unreserve -- "$LOCK_NAME"
@@ -227,20 +203,12 @@
         dex_lock_is_reliable || touch "$dex_lock_files/unread"
         dex_lock_note=${LOCK_NOTE:-$(printf %.190s "$CI_JOB_URL")}
         dex_lock_stamp= dex_lock_rule=
-        if [ "$dex_lock_mode" = start ] && [ -n "$dex_lock_is_safe" ]; then
+        if [ "$dex_lock_mode" = start ]; then
           dex_lock_stamp=$(dex_lock_own_stamp) dex_lock_rule=--unless-stamped=start-
-        elif [ "$dex_lock_mode" = start ]; then
-          dex_lock_stamp=$(dex_lock_own_stamp)
-          [ "$(dex_lock_find_stamp)" = "$dex_lock_stamp" ] || dex_lock_try_start ||
-            { dex_lock_await_expiry && dex_lock_try_start; } || dex_lock_second_start
-          touch "$dex_lock_files/started"
         elif [ "$dex_lock_mode" = continue ]; then
           dex_lock_stamp=$(dex_lock_find_stamp)
         elif [ -z "${LOCK_FOR-}" ]; then
-          dex_lock_rule=${dex_lock_is_safe:+--renewed}
-        fi
-        if [ -z "$dex_lock_is_safe" ] && { [ -z "${LOCK_FOR-}" ] || [ "$dex_lock_mode" = start ]; }; then
-          echo "dex-lock: this version lets a runner with a wrong clock take the reservation; use 0.6.0 or later everywhere"
+          dex_lock_rule=--renewed
         fi
         if [ -n "$dex_lock_stamp" ]; then
           # A note has at most 200 bytes, of which the stamp needs 19. Each byte that is escaped counts as three.
@@ -254,9 +222,10 @@
           dex_lock_status=$?
           [ "$dex_lock_mode" = start ] && dex_lock_read || exit "$dex_lock_status"
           case $(dex_lock_find_stamp) in '' | "$dex_lock_stamp") exit "$dex_lock_status" ;; esac
-          dex_lock_second_start
+          dex_lock_fail "another job of this pipeline has started a deployment with the lock; give each deployment its" \
+            "own LOCK_ID, or set LOCK_MODE to continue if both jobs belong to one deployment"
         }
-        touch "$dex_lock_files/reserved" "$dex_lock_files/started"
+        touch "$dex_lock_files/reserved"
         echo "dex-lock: $LOCK_NAME is reserved as $DEXLOCK_AS"
         if [ -z "${LOCK_FOR-}" ]; then
           dex_lock_since=$(dex_lock_field since_ms "$dex_lock_made")
@@ -274,7 +243,7 @@
         echo "dex-lock: warning: the reservation expired or was removed during this job, so another client may have" \
           "used the lock; check dex-lock history${LOCK_FOR:+, and make LOCK_FOR longer than the job}" >&2
       fi
-      if [ "$dex_lock_mode" = start ] && [ ! -e "$dex_lock_files/started" ]; then
+      if [ "$dex_lock_mode" = start ] && [ ! -e "$dex_lock_files/reserved" ]; then
         # A reservation with this key may belong to another deployment.
         if [ "$CI_JOB_STATUS" = canceled ] && [ -e "$dex_lock_files/requested" ] && dex_lock_read &&
           [ "$(dex_lock_find_stamp)" = "$(dex_lock_own_stamp)" ]; then

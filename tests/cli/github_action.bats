@@ -142,6 +142,18 @@ teardown() {
   is_free
 }
 
+@test "a program before 0.8.0 is refused, on PATH or in an archive, and later ones are accepted" {
+  write_script dex-lock <<<'[ "$1" != --version ] || exec echo "dex-lock $VERSION"; touch used; exec "$DEXLOCK_BIN/dex-lock" "$@"'
+  tar -czf old.tar.gz --transform 's|^|old/|' bin/dex-lock
+  VERSION=0.7.12 run -1 step one main
+  [[ $output == *'::error::this runner has dex-lock 0.7.12, but the action needs 0.8.0 or later; upgrade'* ]]
+  step one post
+  VERSION=0.7.12 run -1 step one main mode=install lock= archive=old.tar.gz "sha256=$(sha256sum old.tar.gz | cut -c-64)"
+  [[ $output == *'needs 0.8.0 or later'* ]]
+  [ ! -e used ]
+  for version in 0.8.0 0.10.0; do VERSION=$version step "$version" main "lock=lock-$version"; done
+}
+
 @test "local locks are refused" {
   refuses_local_locks step one main
   step one post

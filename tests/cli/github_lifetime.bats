@@ -57,19 +57,6 @@ start_renewed_job() {
   [ "$(reservation since_ms)" = "$since" ]
 }
 
-# The first renewal must arrive before the reservation expires, after six seconds.
-# bats test_tags=timed
-@test "a released program still renews a reservation and starts a deployment" {
-  imitate_released_program
-  start_renewed_job
-  grep -q 'use 0.6.0 or later' runner.out
-  eventually grep -qsr '"until"' job-one/temp --include renewal.json
-  step one post
-  step web main mode=start
-  run -1 step api main mode=start wait=0
-  [[ $output == *'another job of this run'* ]]
-}
-
 @test "a renewal does not recreate a reservation that ends just before it, and the job fails" {
   start_renewed_job
   write_script dex-lock <<<'[ "$1" != reserve ] || "$DEXLOCK_BIN/dex-lock" unreserve staging --force
@@ -107,7 +94,7 @@ start_renewed_job() {
 
 @test "the mode end keeps trying during an outage" {
   step one main mode=start
-  write_script dex-lock <<<'echo >>calls; [ "$(wc -l <calls)" -gt 12 ] || exit 75; exec "$DEXLOCK_BIN/dex-lock" "$@"'
+  write_script dex-lock <<<'echo >>calls; [ "$(wc -l <calls)" -gt 13 ] || exit 75; exec "$DEXLOCK_BIN/dex-lock" "$@"'
   DEX_LOCK_ACTION_TEST_SPEED=10 step cleanup main mode=end
   is_free
 }
@@ -168,16 +155,6 @@ start_renewed_job() {
   [ "$(reservation since_ms)" = "$since" ]
 }
 
-# bats test_tags=long
-@test "that also holds with a released program" {
-  imitate_released_program
-  step old main mode=start
-  since=$(reservation since_ms)
-  for name in web api; do GITHUB_RUN_ATTEMPT=2 beside "$name" step "$name" main mode=start wait=25; done
-  [ "$({ status_of web && status_of api; } | sort | xargs)" = '0 1' ]
-  [ "$(reservation since_ms)" = "$since" ]
-}
-
 @test "the wrapper is absent with for, and otherwise keeps unusual variables" {
   step one main lock=fixed
   [ "$(step one run sh -c 'command -v dex-lock')" = "$(command -v dex-lock)" ]
@@ -196,7 +173,7 @@ start_renewed_job() {
 }
 
 @test "the mode end releases the job's own reservation after an outage" {
-  write_script dex-lock <<<'! rm outage 2>/dev/null || exit 75; exec "$DEXLOCK_BIN/dex-lock" "$@"'
+  write_script dex-lock <<<'[ "$1" = --version ] || ! rm outage 2>/dev/null || exit 75; exec "$DEXLOCK_BIN/dex-lock" "$@"'
   STEP=1 step one main
   touch outage
   STEP=2 step one main mode=end

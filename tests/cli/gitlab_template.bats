@@ -200,14 +200,13 @@ teardown() {
   job test.main 4
 }
 
-@test "a released program still renews a reservation and starts a deployment" {
-  imitate_released_program
-  LOCK_FOR='' run -0 job single.main 1
-  [[ $output == *'use 0.6.0 or later'* ]]
-  job single.after 1
-  CI_JOB_NAME=web job deploy.main 2
-  CI_JOB_NAME=api run -1 job deploy.main 3
-  CI_JOB_NAME=web job deploy.main 4
+@test "a program before 0.8.0 is refused, and later ones are accepted" {
+  write_script dex-lock <<<'[ "$1" != --version ] || exec echo "dex-lock $VERSION"; touch used; exec "$DEXLOCK_BIN/dex-lock" "$@"'
+  VERSION=0.7.12 run -1 job single.main 1
+  [[ $output == *'this runner has dex-lock 0.7.12, but the template needs 0.8.0 or later; upgrade'* ]]
+  job single.after 1 failed
+  [ ! -e used ]
+  for version in 0.8.0 0.10.0; do VERSION=$version job single.main 2; done
 }
 
 @test "a start that is canceled before it has seen the reply releases its reservation" {
@@ -216,14 +215,6 @@ teardown() {
   is_reserved
   job deploy.after 1 canceled
   is_free
-}
-
-@test "with a released program, a start whose reply was lost tries once more" {
-  write_script dex-lock <<<'[ "$1" != --version ] || exec echo "dex-lock 0.5.0"
-    [ "$1" != reserve ] || { rm bin/dex-lock; "$DEXLOCK_BIN/dex-lock" "$@" >/dev/null; sleep 0.1; }
-    exec "$DEXLOCK_BIN/dex-lock" "$@"'
-  DEX_LOCK_ACTION_TEST_SPEED=15 job deploy.main 1
-  is_reserved
 }
 
 @test "the wrapper is absent with LOCK_FOR, and otherwise keeps unusual variables" {
