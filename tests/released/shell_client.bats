@@ -1,4 +1,4 @@
-# The shell clients of 0.4.0 to 0.8.0, and the files that they left on a client, a gateway and a native server.
+# The shell client of 0.8.0, and the files that those of 0.4.0 to 0.8.0 left on a client, a gateway and a native server.
 #
 # In each sample, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
 # to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
@@ -42,13 +42,6 @@ restore_client_state() {
   done
 }
 
-# shellcheck disable=SC2034  # The function client uses SHELL_CLIENT.
-check_released_client() {
-  SHELL_CLIENT=$SAMPLE/bin
-  client init-lock x
-  check_transfer touch "$GATEWAYS/s2/down"
-}
-
 check_upgraded_holds() {
   restore_client_state
   mv "$SAMPLE/gateway" "$GATEWAYS/s2/state"
@@ -68,29 +61,12 @@ replay_replies() {
   CLIENT_ENV+=(DEXLOCK_SSH=replay)
 }
 
-@test "the client of 0.4.0 acquires, transfers and releases through today's gateways" {
-  use_sample 1
-  check_released_client
-}
-
-@test "the client of 0.5.0 acquires, transfers and releases through today's gateways" {
-  use_sample 2
-  check_released_client
-}
-
-@test "the client of 0.6.0 acquires, transfers and releases through today's gateways" {
-  use_sample 3
-  check_released_client
-}
-
-@test "the client of 0.7.0 acquires, transfers and releases through today's gateways" {
-  use_sample 4
-  check_released_client
-}
-
 @test "the client of 0.8.0 acquires, transfers and releases through today's gateways" {
   use_sample 5
-  check_released_client
+  # shellcheck disable=SC2034  # The function client uses this.
+  SHELL_CLIENT=$SAMPLE/bin
+  client init-lock x
+  check_transfer touch "$GATEWAYS/s2/down"
 }
 
 @test "holds of 0.8.0 continue after the client and its gateways are upgraded" {
@@ -128,21 +104,11 @@ replay_replies() {
   replay_replies
   grep -v '^dex-lock-stop ' "$SAMPLE/replies/held" >reply
   run -1 client get-lock raised 86400 60
-  [[ $output == *'cannot raise TIMEOUT and TIMEOUT2 from 86400 s and 30 s'* ]]
+  [[ $output == *'TIMEOUT and TIMEOUT2 remain 86400 s and 30 s'* ]]
 }
 
-@test "the client understands the replies of a gateway of 0.5.0" {
-  use_sample 2
-  replay_replies
-  cp "$SAMPLE/replies/busy" reply
-  run -1 client get-lock --verbose first
-  [[ $output == *'held by root@web1 pid 19362 gen.sh, token 1'* ]]
-  cp "$SAMPLE/replies/refused" reply
-  run -1 client get-lock refused
-  [[ $output == *'cannot request the lock refused through any gateway'* ]]
-}
-
-@test "the client understands the replies of a gateway of 0.6.0" {
+# The format of the replies did not change between these recordings and 0.8.0.
+@test "the client understands the replies of a released gateway" {
   use_sample 3
   replay_replies
   cp "$SAMPLE/replies/warning" reply
@@ -152,7 +118,7 @@ replay_replies() {
   [ "$(client get-lock --print-token raised 86400 60)" = 1 ]
   # The reply has a shorter stop timeout than the client has requested.
   run -1 client get-lock raised 86400 60
-  [[ $output == *'cannot raise TIMEOUT and TIMEOUT2 from 86400 s and 30 s'* ]]
+  [[ $output == *'TIMEOUT and TIMEOUT2 remain 86400 s and 30 s'* ]]
   cp "$SAMPLE/replies/unraised" reply
   run -1 client get-lock raised 86400 60
   [[ $output == 'get-lock: cannot raise TIMEOUT and TIMEOUT2 from 1 d and 30 s to 1 d and 1 min'* ]]

@@ -217,11 +217,13 @@ END
   is_free
 }
 
-@test "a gateway of 0.4.0 draws the ID itself, and releases the attempt that a newer one has granted" {
-  touch "$GATEWAYS/s1/mute" "$GATEWAYS/s2/old"
-  [ "$(get)" -eq 2 ]
-  rm "$GATEWAYS/s1/mute"
-  check_transfer touch "$GATEWAYS/s2/down"
+@test "an old gateway is refused, and its grant is released" {
+  touch "$GATEWAYS/s1/old"
+  run -78 get
+  [ "$output" = 'get-lock: the gateway s1 is older than 0.8.0; upgrade dex-lock there as docs/upgrading.md describes' ]
+  is_free
+  rm "$GATEWAYS/s1/old"
+  get
 }
 
 @test "a release with another configuration does not forget an unanswered request" {
@@ -398,11 +400,6 @@ name_group() {
   tee "$GATEWAYS/s1/conf/lock_servers" "$CLIENT/conf/lock_servers" <conf/lock_servers
   run -78 get
   [[ $output == *"the client's configuration names group"*"$CLIENT/conf/group names group $group"* ]]
-  # An older gateway forms a group on the empty server, but takes no lock there.
-  touch "$GATEWAYS/s1/old"
-  run get
-  [[ $status != 0 && $output == *'this gateway uses the locks of group'* ]]
-  rm "$GATEWAYS/s1/old"
   run -0 client init-lock --new-group
   [[ $output =~ "names group $group".*'put '([0-9a-f]+)' there' ]]
   echo "${BASH_REMATCH[1]}" >"$CLIENT/conf/group"

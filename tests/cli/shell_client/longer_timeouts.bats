@@ -25,27 +25,18 @@ teardown() {
   has_times x 200 30
 }
 
-@test "the shell client reports that an old gateway has ignored longer times, and keeps its hold" {
-  touch "$GATEWAYS"/s{1,2}/old
+@test "a renewal through an old gateway is refused, and the hold continues" {
   token=$(client get-lock --print-token x 100 10)
-  for times in '200 10' '100 20'; do
+  touch "$GATEWAYS"/s{1,2}/old
+  for times in '100 10' '200 20'; do
     # shellcheck disable=SC2086  # These are two arguments.
     run -1 client get-lock --print-token x $times
-    [[ ${lines[0]} == 'get-lock: cannot raise TIMEOUT and TIMEOUT2 from 100 s and 10 s: the gateway s1 is older than 0.6.0' ]]
+    [[ ${lines[0]} == *'TIMEOUT and TIMEOUT2 remain 100 s and 10 s' ]]
+    [[ ${lines[1]} == '  the gateway s1 is older than 0.8.0; upgrade dex-lock there'* ]]
   done
-  [ "$(client get-lock --print-token x 100 10)" = "$token" ]
   rm "$GATEWAYS"/s{1,2}/old
   [ "$(client get-lock --print-token x 200 20)" = "$token" ]
   has_times x 200 20
-}
-
-@test "a released shell client gets longer times from today's gateway" {
-  tar -xzf "$BATS_TEST_DIRNAME/../../released/shell-client-1.tar.gz" --no-same-owner
-  # shellcheck disable=SC2034  # The function client uses this.
-  SHELL_CLIENT=$PLACE/shell-client-1/bin
-  token=$(client get-lock --print-token x 100)
-  [ "$(client get-lock --print-token x 200 30)" = "$token" ]
-  has_times x 200 30
 }
 
 @test "the first call after a crash takes over on the same host or gateway, and says why not elsewhere" {

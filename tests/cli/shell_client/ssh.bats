@@ -252,7 +252,7 @@ END
   share_connections
   server_profile 1 <<<'SSH_ORIGINAL_COMMAND=$(echo "$SSH_ORIGINAL_COMMAND" | sed s/dex-lock/missing-program/)'
   run -0 client init-lock
-  [[ $output == *"s1: dex-lock 0.4.0 or later is not installed there"* ]]
+  [[ $output == *"s1: dex-lock 0.8.0 or later is not installed there"* ]]
   echo s1 >"$CLIENT/conf/gateways"
   run -78 get y
   echo s1 s2 >"$CLIENT/conf/gateways"
