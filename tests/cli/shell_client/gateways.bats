@@ -134,9 +134,24 @@ END
     LC_ALL=C.UTF-8 get a/b
     [[ $(<"$GATEWAYS/arguments") == '<-p><2222><-i><my key><-o><A=*><-T><s1>'* ]]
   done
-  printf '\377\376s\0001\000' >"$CLIENT/conf/gateways"
-  CLIENT_SHELL="sh" run -78 get
-  [[ $output == *"save it as UTF-8"* ]]
+}
+
+@test "every shell refuses a file with NUL bytes, and names the cause" {
+  local text refusal="$CLIENT/conf/gateways contains NUL bytes, so it is not UTF-8 text; save it as UTF-8, not UTF-16"
+  for text in '\377\376s\0001\000' 's\0001\000' '\000s\0001' 's1\n# \000\n'; do
+    # shellcheck disable=SC2059
+    printf "$text" >"$CLIENT/conf/gateways"
+    for CLIENT_SHELL in "${SHELLS[@]}"; do
+      echo "$CLIENT_SHELL: $text"
+      run -78 get
+      [ "$output" = "get-lock: $refusal" ]
+    done
+  done
+  run -78 client init-lock
+  [ "$output" = "init-lock: $refusal" ]
+  [ ! -e "$GATEWAYS/arguments" ]
+  printf '%s\n' 's1 # \0' >"$CLIENT/conf/gateways"
+  get
 }
 
 @test "a holder whose gateways all hang learns of the loss before its lease ends" {
