@@ -3,6 +3,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/sshd.bash
 load ../../lib/missing.bash
+load shells.bash
 
 setup() {
   place_setup
@@ -538,7 +539,7 @@ broken() {
   done
 }
 
-@test "a tool that fails only once does not lead to another store or another lock" {
+@test "a tool that fails only once does not lead to another store" {
   local code
   echo s1 >conf/lock_servers
   mkdir -p s1/.dex-lock.locks/dex-lock-store
@@ -548,8 +549,14 @@ broken() {
     run -78 broken get b x.y
     [[ $output == *'the sed command'* ]]
   done
-  rm tools/sed
+}
+
+# bats test_tags=long
+@test "a printf command that fails only once does not lead to another lock" {
+  local code
   command -v mksh >/dev/null || skip_missing "the test needs mksh, which has no built-in printf"
+  echo s1 >conf/lock_servers
+  get a x.y
   for code in 0 1; do
     break_tool printf "$code" '*%02x\ ?.*'
     CLIENT_SHELL=mksh run -78 broken get b x.y
@@ -582,7 +589,7 @@ broken() {
 @test "it works under every shell, and a login that hangs does not keep the caller's pipe open" {
   on a init-lock
   touch s3/hang
-  for shell in dash bash 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
+  for shell in "${SHELLS[@]}"; do
     command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"
     export CLIENT_SHELL=$shell
     rm -f host.a/*/*/slow.*

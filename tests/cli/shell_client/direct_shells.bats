@@ -2,8 +2,8 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster.bash
 load ../../lib/missing.bash
+load shells.bash
 
-SHELLS=(dash bash 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh')
 EVERY_CHARACTER=$(printf %s {a..z} {A..Z} {0..9} ._:@/+-)
 
 setup() {

@@ -3,8 +3,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/served.bash
 load ../../lib/shell_client.bash
-
-SHELLS=(dash "bash --posix" "busybox sh" mksh ksh93 yash posh "zsh --emulate sh")
+load shells.bash
 
 setup() {
   place_setup

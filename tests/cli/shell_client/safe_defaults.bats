@@ -4,8 +4,7 @@ load ../../lib/place.bash
 load ../../lib/served.bash
 load ../../lib/shell_client.bash
 load ../../lib/missing.bash
-
-SHELLS=(dash "bash --posix" "busybox sh" mksh ksh93 yash posh "zsh --emulate sh")
+load shells.bash
 
 setup() {
   place_setup

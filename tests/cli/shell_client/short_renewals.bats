@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/missing.bash
+load shells.bash
 
 setup() {
   place_setup
@@ -155,7 +156,7 @@ wrap() {
 
 @test "each shell serves a short renewal" {
   local shell
-  for shell in dash 'bash --posix' 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
+  for shell in "${SHELLS[@]}"; do
     command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"
     echo "command=\${command//\/bin\/sh/$shell}" | tee profile
     get

@@ -57,6 +57,7 @@ has_waiter() {
   [ "$(<rival.out)" -gt "$second" ]
 }
 
+# bats test_tags=long
 @test "a host with only Toybox and OpenSSH logs in once to each gateway" {
   only_tools toybox "$(toybox)" mksh ssh
   share_connections
