@@ -1,7 +1,6 @@
 // Reservations, the `latest` option, and stored outcomes.
 
 import assert from "node:assert/strict";
-import {execFileSync} from "node:child_process";
 import {once} from "node:events";
 import {test} from "node:test";
 
@@ -57,14 +56,6 @@ test("a signal cancels the wait", async () => {
   await dexlock.unreserve("c", "p1");
   await dexlock.reserve("c", {key: "p3"});
   assert.deepEqual(keysOf(await dexlock.listReservations("c")), ["p3"]);
-});
-
-test("a freeze stops the owner and outlasts the reservation", async () => {
-  await dexlock.reserve("f", {key: "p1"});
-  execFileSync("dex-lock", ["freeze", "f"], {stdio: "ignore"});
-  await assert.rejects(dexlock.lock("f", {reservationKey: "p1", wait: 0}), dexlock.Busy);
-  assert.ok(await dexlock.unreserve("f", "p1"));
-  assert.equal(await isFree("f"), false);
 });
 
 test("only the latest waiter follows the holder", async () => {

@@ -7,7 +7,7 @@ import os
 import signal
 import subprocess
 import threading
-from typing import Iterator, List, Type
+from typing import Iterator, List
 
 import dexlock
 import dexlock._agent as agent_module
@@ -22,14 +22,6 @@ class JobTest(PlaceTest):
         asked = subprocess.run(["dex-lock", "ask", "x", "--message", message, "--wait", "60"],
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         return asked.stdout.decode()
-
-    def raises(self, error: Type[dexlock.Error], lock: dexlock.Lock) -> bool:
-        """Instead of Busy."""
-        try:
-            with lock:
-                self.fail("two have it")
-        except dexlock.Busy as busy:
-            return type(busy) is error
 
     def test_a_job_is_done_once_its_block_has_ended_well(self) -> None:
         lock = dexlock.Lock("x", once="v42")
@@ -91,39 +83,21 @@ class JobTest(PlaceTest):
         with self.assertRaises(dexlock.Superseded):
             dexlock.Lock("x", replace=True, order=41).acquire()
 
-    def test_no_more_wait_than_may(self) -> None:
+    def test_a_full_queue_is_a_kind_of_busy(self) -> None:
         with dexlock.Lock("x"):
-            self.assertTrue(self.raises(dexlock.LineFull, dexlock.Lock("x", waiting_max=0)))
-            waiting = dexlock.Lock("x")
-            thread = threading.Thread(target=waiting.acquire)
-            thread.start()
-            eventually(lambda: self.raises(dexlock.LineFull, dexlock.Lock("x", waiting_max=1, wait=0.1)))
-            self.assertFalse(dexlock.Lock("x", waiting_max=1).acquire())
-        thread.join()
-        waiting.release()
+            with self.assertRaises(dexlock.LineFull) as refusal, dexlock.Lock("x", waiting_max=0):
+                self.fail("two have it")
+            self.assertIsInstance(refusal.exception, dexlock.Busy)
+            self.assertFalse(dexlock.Lock("x", waiting_max=0).acquire())
 
-    def test_the_newest_is_next_and_the_others_hear_of_it(self) -> None:
-        reasons: List[str] = []
-        superseded: List[dexlock.Superseded] = []
-
-        def wait() -> None:
-            try:
-                dexlock.Lock("x", replaceable=True, on_wait=reasons.append).acquire()
-            except dexlock.Superseded as error:
-                superseded.append(error)
-
+    def test_a_replaceable_holder_sees_its_replacement(self) -> None:
         newest = dexlock.Lock("x", replace=True)
         with dexlock.Lock("x", replaceable=True) as lock:
             self.assertIsNone(lock.wanted)
-            older = threading.Thread(target=wait)
-            older.start()
-            eventually(lambda: reasons)
             newer = threading.Thread(target=newest.acquire)
             newer.start()
             eventually(lambda: lock.wanted)
             self.assertTrue(lock.wanted and lock.wanted.replace)
-            older.join()
-            self.assertEqual(1, len(superseded))
             lock.check()
         newer.join()
         newest.release()

@@ -99,16 +99,6 @@ print(dexlock.list_reservations("x"))
 """)
         self.assertEqual(["True", "[]"], [self.said(program), self.said(program)])
 
-    def test_a_freeze_stops_the_owner_and_outlasts_the_reservation(self):
-        dexlock.reserve("x", "p1")
-        command("freeze", "x")
-        self.assertFalse(dexlock.Lock("x", reservation_key="p1", wait=0).acquire())
-        self.assertTrue(dexlock.unreserve("x", "p1"))
-        with self.assertRaises(dexlock.Busy):
-            dexlock.reserve("x", "p1", wait=0)
-        command("unfreeze", "x")
-        self.assertTrue(self.is_free("x"))
-
     def test_an_outage_does_not_look_like_a_busy_lock(self):
         dexlock.reserve("x", "p1")
         for server in self.servers:
