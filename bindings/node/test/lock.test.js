@@ -49,13 +49,13 @@ test("is held in the block of `await using`", {skip: !knowsAwaitUsing()}, async 
   assert.ok(await isFree("x"));
   await assert.rejects(work(dexlock, () => Promise.reject(new RangeError("first"))), RangeError);
   assert.ok(await isFree("x"));
-  const loses = new AsyncFunction("dexlock", "inside",
-    "await using lock = await dexlock.lock('u', {timeout: 1000}); await inside(lock);");
-  await assert.rejects(loses(dexlock, async (lock) => { // a loss is told once, whether or not the block saw it
+  const loses = new AsyncFunction("dexlock", "name", "inside",
+    "await using lock = await dexlock.lock(name, {timeout: 3_600_000}); await inside(lock);");
+  await assert.rejects(loses(dexlock, "unseen", async (lock) => { // a loss is told once, whether or not the block saw it
     signalAgent("SIGKILL");
     await lossOf(lock);
   }), dexlock.Lost);
-  await assert.rejects(loses(dexlock, async (lock) => {
+  await assert.rejects(loses(dexlock, "seen", async (lock) => {
     signalAgent("SIGKILL");
     await lossOf(lock);
     lock.check();

@@ -31,11 +31,11 @@ class AsyncLockTest(PlaceTest, unittest.IsolatedAsyncioTestCase):
     async def test_a_loss_cancels_the_task(self) -> None:
         reasons: List[str] = []
         with self.assertRaises(dexlock.Lost):
-            async with dexlock.AsyncLock("x", timeout=1, on_lost=reasons.append):
+            async with dexlock.AsyncLock("x", timeout=3600, on_lost=reasons.append):
                 self.signal_agent(signal.SIGKILL)
                 await asyncio.sleep(3600)
         self.assertEqual(1, len(reasons))
-        async with dexlock.AsyncLock("x"):  # the task is as good as before
+        async with dexlock.AsyncLock("y"):  # the task is as good as before
             await asyncio.sleep(0)
 
     async def test_whoever_else_cancels_the_task_gets_their_way(self) -> None:
