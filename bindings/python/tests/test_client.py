@@ -235,6 +235,14 @@ tee -a "$0.requests" | dex-lock agent | { read -r hello; cat; }
         self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", dexlock.unreserve, "x", "p1")
         self.assertFalse(requests.exists() and requests.read_text())
 
+    def test_an_agent_that_never_starts_is_reported(self):
+        program = self.place / "agent"
+        program.write_text("#!/bin/sh\nexec sleep 600\n")
+        program.chmod(0o755)
+        os.environ["DEXLOCK_PROGRAM"] = str(program)
+        with mock.patch("dexlock._hello.PROBE_LIMIT", 0):
+            self.assertRaisesRegex(dexlock.Error, "did not start within", dexlock.Lock("x").acquire)
+
     def test_later_agents_are_accepted(self):
         for version in ("0.8.0", "0.10.0", "1.0.0"):
             requests = self.imitate_version(version)
