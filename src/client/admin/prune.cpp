@@ -212,9 +212,8 @@ class PruneRun final : public Pruning {
     UnusedLock lock = describe_unused(name, states, queries_.size());
     auto stale_tickets = only_stale_tickets(shown, queries_.size());
     if (lock_of_archived_key(name) && !is_disposable(newest)) {
-      return;  // The plan does not count the records of finished keys.
-    }
-    if (!match_patterns(name)) {
+      ++kept_keys_;
+    } else if (!match_patterns(name)) {
       ++plan_.unmatched;
     } else if (!newest.is_free() || !stale_tickets) {
       ++plan_.in_use;
@@ -226,9 +225,12 @@ class PruneRun final : public Pruning {
       }
       lock.stale_tickets = std::move(*stale_tickets);
       unused_.push_back(std::move(lock));
+      return;
     }
+    kept_bytes_ += record_text(newest).size();
   }
 
+  // Locks that match no pattern are read too, because compact() needs their size.
   Result<void> find_unused() {
     const auto scans = scan_locks(
         queries_, "*",
@@ -355,7 +357,22 @@ class PruneRun final : public Pruning {
     return {};
   }
 
+  // A server of version 0.3.0 does not check for space, and cannot reopen its store without any.
   Result<void> compact() {
+    constexpr std::uint64_t kSpareBytes = 1'000'000;
+    constexpr std::uint64_t kOverheadPerLock = 1'024;
+    const std::uint64_t kept = plan_.unmatched + plan_.in_use + plan_.with_state + plan_.recent +
+                               pruned_.skipped + kept_keys_;
+    const std::uint64_t needed = kSpareBytes + 2 * kept_bytes_ + kept * kOverheadPerLock;
+    for (const auto& [server, facts] : queries_.facts()) {
+      const ConnectionState& one = queries_.server(server);
+      if (one.greeting->store.compacts_by_copying && facts.free_bytes.value_or(needed) < needed) {
+        return fail(Errc::store_full,
+                    fmt::format("{} needs {} MB of free disk space to compact its store; free up "
+                                "some space, then run prune again",
+                                one.shown, needed / 1'000'000 + 1));
+      }
+    }
     TRY(ask_all(CompactStore{}));
     return {};
   }
@@ -377,6 +394,8 @@ class PruneRun final : public Pruning {
   std::optional<Group> group_;  // This is empty if there is nothing to do.
   std::vector<SteadyTime> connected_at_;
   std::vector<UnusedLock> unused_;
+  std::uint64_t kept_bytes_ = 0;  // This is the size of the kept records, except recent ones.
+  std::uint64_t kept_keys_ = 0;   // The plan does not count the records of finished keys.
   PrunePlan plan_;
   Pruned pruned_;
 };

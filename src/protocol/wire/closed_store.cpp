@@ -2,6 +2,7 @@
 
 #include "base/escape.hpp"
 #include "protocol/record/later_fields.hpp"
+#include "protocol/wire/self_report.hpp"
 
 namespace dexlock {
 namespace {
@@ -29,7 +30,11 @@ std::optional<std::string> closed_fact_of(const ServerFacts& facts) {
   if (const auto note = later_value(facts.later, kClosedField)) {
     return unescape_text(*note).value_or("elsewhere");
   }
-  return std::nullopt;
+  // A server of version 0.3.0 mentions it only at the end of its warning.
+  const std::string warning = self_report_of(facts).value_or(SelfReport()).warning;
+  const auto at = warning.find(kRefusesNewNames);
+  return at == std::string::npos ? std::nullopt
+                                 : std::optional(warning.substr(at + kRefusesNewNames.size()));
 }
 
 }  // namespace dexlock
