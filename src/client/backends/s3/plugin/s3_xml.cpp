@@ -10,15 +10,26 @@ namespace {
 
 constexpr int kS3XmlDepthMax = 32;
 
-// The parser is recursive, and has no limit of its own.
+bool has_open_quote(std::string_view tag) {
+  char quote = 0;
+  for (const char c : tag) {
+    if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
+      quote = quote == 0 ? c : '\0';
+    }
+  }
+  return quote != 0;
+}
+
+// The parser is recursive, and has no limit of its own. S3 sends no comments and no `>` in quotes,
+// either of which could hide the depth.
 bool is_nested_too_deeply(std::string_view rest) {
   int depth = 0;
   for (take_until(rest, '<'); !rest.empty() && depth <= kS3XmlDepthMax; take_until(rest, '<')) {
-    if (const std::string_view tag = take_until(rest, '>'); tag.starts_with('/')) {
-      --depth;
-    } else if (!tag.ends_with('/')) {
-      ++depth;
+    const std::string_view tag = take_until(rest, '>');
+    if (tag.starts_with('!') || has_open_quote(tag) || tag.starts_with('?') != tag.ends_with('?')) {
+      return true;
     }
+    depth += tag.starts_with('/') ? -1 : tag.ends_with('/') ? 0 : 1;
   }
   return depth > kS3XmlDepthMax;
 }

@@ -57,13 +57,16 @@ TEST(S3Response, AListingSkipsTombstonesAndMustBeComplete) {
 }
 
 TEST(S3Response, ADeeplyNestedDocumentIsRefused) {
-  std::string xml = "<ListBucketResult>";
-  for (const char* tag : {"<a>", "</a>"}) {
-    for (int depth = 0; depth < 200'000; ++depth) {
-      xml += tag;
+  for (const char* start :
+       {"<a>", "<a x='/>'>", "<a><!-- > </x></x> -->", "<a><?x > </x></x> ?>"}) {
+    std::string xml = "<ListBucketResult>";
+    for (const char* tag : {start, "</a>"}) {
+      for (int depth = 0; depth < 100'000; ++depth) {
+        xml += tag;
+      }
     }
+    EXPECT_FALSE(parse_s3_page(xml + "</ListBucketResult>", "p/", "")) << start;
   }
-  EXPECT_FALSE(parse_s3_page(xml + "</ListBucketResult>", "p/", ""));
 }
 
 TEST(S3Response, AsksForS3PermissionsOnlyWithoutAnotherCause) {
