@@ -120,7 +120,7 @@ endif()
 
 find_library(MD_LIBRARY NAMES libmd.a md NO_CACHE)
 if(MD_LIBRARY)
-  dexlock_needs_header(MD_INCLUDE sha2.h libmd libmd-dev)
+  dexlock_needs_header(MD_INCLUDE sha256.h libmd libmd-dev)
 else()
   dexlock_lacks(libmd libmd-dev)
 endif()

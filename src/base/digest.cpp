@@ -1,6 +1,6 @@
 #include "base/digest.hpp"
 
-#include <sha2.h>
+#include <sha256.h>
 
 #include <array>
 #include <cstdint>
@@ -8,8 +8,9 @@
 namespace dexlock {
 
 std::string sha256_hex(std::string_view bytes) {
-  std::array<char, SHA256_DIGEST_STRING_LENGTH> text{};
-  return SHA256Data(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size(), text.data());
+  std::array<char, 2 * SHA256_DIGEST_LENGTH + 1> text{};
+  return SHA256_Data(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size(),
+                     text.data());
 }
 
 }  // namespace dexlock
