@@ -1,4 +1,4 @@
-"""Holds one name on two groups until the file `finish` exists. client.bats runs this program of 0.7.0."""
+"""Holds one name on two groups until the file `finish` exists. library.bats runs this program of 0.7.0."""
 
 import time
 from pathlib import Path

@@ -164,7 +164,7 @@ outlives_its_timeout() {
   [[ $output == *"1 held or awaited, 1 with a value"*"1 used in the last 7 d"*"removed 0 locks" ]]
   run -0 dex-lock prune --idle 0 --yes
   [[ $output == "to remove: 1 lock (old)"*"removed 1 lock" ]]
-  if lacks groups; then [[ $output != *warning* ]]; fi # Only a group can have members of version 0.2.0.
+  [[ $output != *warning* ]]
   [ "$(dex-lock list --json | json '[lock["name"] for lock in d["locks"]]')" = '["held", "valued"]' ]
   [ "$(next_token --try old)" -gt "$token" ]
   dex-lock run --try old -- true # This host remembers the removed record.
