@@ -366,7 +366,7 @@ class PruneRun final : public Pruning {
     const std::uint64_t needed = kSpareBytes + 2 * kept_bytes_ + kept * kOverheadPerLock;
     for (const auto& [server, facts] : queries_.facts()) {
       const ConnectionState& one = queries_.server(server);
-      if (one.greeting->store.compacts_by_copying && facts.free_bytes.value_or(needed) < needed) {
+      if (!one.greeting->store.has_file_per_lock && facts.free_bytes.value_or(needed) < needed) {
         return fail(Errc::store_full,
                     fmt::format("{} needs {} MB of free disk space to compact its store; free up "
                                 "some space, then run prune again",
