@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "net/line_socket.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock::loop_lending_test {
 namespace {
