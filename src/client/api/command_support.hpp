@@ -44,9 +44,9 @@ struct OwnHoldStatus {
 // answer_wanted() and Lease::set_value() for programs that work under a lock which another process
 // holds with `token`. Errors: as forget_jobs(), and lease_lost.
 [[nodiscard]] Result<void> answer_for(const std::string& name, std::uint64_t token,
-                                                  const std::string& text);
+                                      const std::string& text);
 [[nodiscard]] Result<void> store_value_for(const std::string& name, std::uint64_t token,
-                                                       const std::string& text);
+                                           const std::string& text);
 
 // Returns one line, once, if this host has learned that its list of lock servers is outdated. It
 // asks no server.

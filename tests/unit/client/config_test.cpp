@@ -259,6 +259,8 @@ TEST_F(ConfigTest, NamesFileAndEntryThatAreWrong) {
   put("user/lock_servers", "a b -x");
   EXPECT_TRUE(refusal().contains("\"-x\""));
   put("user/lock_servers", std::string_view("a b c\0d", 7));
+  EXPECT_TRUE(refusal().contains("NUL bytes"));
+  put("user/lock_servers", "a b c\x1b");
   EXPECT_TRUE(refusal().contains("control characters"));
 }
 
@@ -353,6 +355,8 @@ TEST_F(ConfigTest, RefusesBadSshOptions) {
   put("user/sshopt", "-i x\n-o 'open");
   EXPECT_TRUE(refusal().contains("sshopt\": line 2: "));
   put("user/sshopt", std::string_view("-i \0x", 5));
+  EXPECT_TRUE(refusal().contains("sshopt\": contains NUL bytes"));
+  put("user/sshopt", "-i \x1bx");
   EXPECT_TRUE(refusal().contains("sshopt\": line 1: control characters"));
 }
 
