@@ -96,8 +96,12 @@ TEST(Simulator, FindsNothingWithReservationsOnAnyStore) {
 
 TEST(Simulator, LetsTokensRiseEvenWithClocksBeyondTheBound) {
   Campaign campaign({.unbounded_clocks = true});
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+  // Overlaps are rare, so the campaign continues until the tokens of one have been checked.
+  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
+    if (seed >= 50 && campaign.counts().of(Seen::overlaps) > 0) {
+      break;
+    }
   }
   EXPECT_GT(campaign.counts().of(Seen::overlaps), 0U);
   EXPECT_GT(campaign.counts().of(Seen::clock_jumps), 0U);
