@@ -10,12 +10,18 @@ namespace dexlock::sim {
 CasRead CasServer::read(const std::string& key) const {
   const auto found = rows_.find(key);
   const Row row = found == rows_.end() ? Row{} : found->second;
-  CasRead seen{.version = row.version, .text = row.text, .timeline = timeline_, .system = {}};
+  CasRead seen{.version = row.version, .text = row.text, .lineage = lineage_};
   if (const auto safe = rows_.find(std::string(kCasSafeWaitKey));
       key == kCasRootKey && safe != rows_.end()) {
     seen.safe_wait_version = safe->second.version;
     seen.safe_wait_text = safe->second.text;
   }
+  if (const auto origin = rows_.find(std::string(kCasOriginKey));
+      key == kCasRootKey && origin != rows_.end()) {
+    seen.origin_version = origin->second.version;
+    seen.origin_text = origin->second.text;
+  }
+  seen.database_name = key == kCasRootKey && lineage_.timeline > 0 ? "617070" : "";
   return seen;
 }
 
@@ -23,7 +29,7 @@ CasWritten CasServer::write(const CasWrite& change) {
   const CasRead present = read(change.key);
   const bool ignores_version = sim_.planted(Plant::cas_version_ignored) &&
                                change.key.starts_with(kCasLockPrefix) && !change.version.empty();
-  if ((present.version != change.version && !ignores_version) || change.timeline != timeline_) {
+  if ((present.version != change.version && !ignores_version) || change.lineage != lineage_) {
     sim_.counts.add(Seen::cas_races_lost);
     return std::nullopt;
   }
@@ -53,7 +59,7 @@ Result<BucketWrite> CasServer::put_object(const std::string& key, const std::str
     written = bucket.put(key, if_match, body);
   }
   if (written && written->etag) {
-    static_cast<void>(write({key, read(key).version, timeline_,
+    static_cast<void>(write({key, read(key).version, lineage_,
                              object.is_tombstone() ? std::nullopt : std::optional(object.text())}));
     if (object.text() == kPlaceholderText && held_back_.contains(key)) {
       sim_.after({}, [this, key, late = held_back_.extract(key).mapped()] {
@@ -208,15 +214,15 @@ void CasServer::fail_over() {
                       "the new primary waits " + std::to_string(failover_wait().count()) +
                           " ms, but a holder may work for " + std::to_string(span.count()) + " ms");
   }
-  timeline_ += sim_.planted(Plant::cas_timeline_ignored) ? 0U : 1U;
-  sim_.trace([&] { return "store: is on timeline " + std::to_string(timeline_); });
+  lineage_.timeline += sim_.planted(Plant::cas_timeline_ignored) ? 0U : 1U;
+  sim_.trace([&] { return "store: is on timeline " + std::to_string(lineage_.timeline); });
   disconnect_listeners();
 }
 
 void CasServer::change_root(const std::function<CasRoot(CasRoot)>& change) {
   const CasRead seen = read(std::string(kCasRootKey));
   if (const auto root = parse_root(seen.text); root && root->active) {
-    put(std::string(kCasRootKey), root_text(change(root_for(*root, seen))));
+    put(std::string(kCasRootKey), root_text(change(root_for(*root, seen.lineage))));
     undo_.clear();
   }
 }
@@ -265,7 +271,7 @@ void CasServer::declare_restored() {
   const CasRead seen = read(std::string(kCasRootKey));
   if (const auto root = parse_root(seen.text)) {
     sim_.counts.add(Seen::cas_restores);
-    const CasRoot next = after_restore(root_for(*root, seen), effects_.highest_token());
+    const CasRoot next = after_restore(root_for(*root, seen.lineage), effects_.highest_token());
     put(std::string(kCasRootKey), root_text(next));
     undo_.clear();  // The guarantees do not cover the loss of this command.
   }

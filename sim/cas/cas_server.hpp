@@ -34,7 +34,8 @@ class CasServer {
       : bucket(sim),
         sim_(sim),
         effects_(sim),
-        timeline_(sim.scenario.cas == CasFlavor::postgresql ? 1 : 0) {}
+        lineage_(sim.scenario.cas == CasFlavor::postgresql ? CasLineage{1, "7412", 5, 16384}
+                                                           : CasLineage{}) {}
 
   [[nodiscard]] CasRead read(const std::string& key) const;
   [[nodiscard]] CasWritten write(const CasWrite& change);
@@ -108,7 +109,7 @@ class CasServer {
   std::map<std::string, BucketObject> held_back_;
   std::map<std::uint64_t, Mailbox> mailboxes_;
   std::uint64_t listeners_ = 0;
-  std::uint32_t timeline_;
+  CasLineage lineage_;
   std::uint32_t outages_ = 0;
   std::uint32_t hangs_ = 0;
   std::uint32_t standby_delays_ = 0;

@@ -353,7 +353,8 @@ void route_cas_links(Simulation& sim, CasServer& server, CasCallOrder order) {
                           .wording = entry.backend->wording(),
                           .looks = use.looks,
                           .make_store = make_store,
-                          .shared = use.shared},
+                          .shared = use.shared,
+                          .link_state = use.link_state},
                          std::move(handlers));
   };
   sim.link_makers[find_backend("postgresql")] = make;

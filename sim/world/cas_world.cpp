@@ -26,11 +26,11 @@ void CasWorld::add_servers() {
     const CasRoot root{.incarnation = "preformed",
                        .group = group_digest("preformed\n"),
                        .active = true,
-                       .timeline = server_.read(key).timeline,
+                       .lineage = server_.read(key).lineage,
                        .longest = sim_.scenario.cas == CasFlavor::postgresql
                                       ? max_timeout_of(sim_.scenario) / (has_lowered_wait_ ? 3 : 1)
                                       : std::chrono::milliseconds(0)};
-    static_cast<void>(server_.write({key, "", root.timeline, root_text(root)}));
+    static_cast<void>(server_.write({key, "", root.lineage, root_text(root)}));
     server_.bucket.objects[key] = {"preformed", root_text(root)};
   }
   if (sim_.scenario.bucket.ignores_if_match || sim_.scenario.bucket.ignores_if_none_match) {
@@ -95,7 +95,8 @@ void CasWorld::plan_root_changes() {
   if (happens(sim_.random, 500'000)) {
     repeat(scenario.failover_every / 2, [this] {
       server_.change_root([this](CasRoot root) {
-        return with_lossless_failover(std::move(root), happens(sim_.random, 800'000));
+        root.lossless = happens(sim_.random, 800'000);
+        return root;
       });
     });
   }

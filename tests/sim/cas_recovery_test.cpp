@@ -59,7 +59,7 @@ class CasRecovery : public Scripted {
   }
   void put(const std::string& key, const std::string& text) {
     const CasRead seen = server.read(key);
-    ASSERT_TRUE(server.write({key, seen.version, seen.timeline, text}));
+    ASSERT_TRUE(server.write({key, seen.version, seen.lineage, text}));
   }
   CasRoot root() const { return parse_root(server.read("root").text).value(); }
   auto lock() const { return parse_stored_lock(server.read("lock/a").text).value(); }
@@ -383,7 +383,7 @@ TEST_F(CasRecovery, AHandoverToATicketThatOutlastedALoweringIsNotReported) {
   ++refreshed.queue.front().ticket.refresh;
   ++refreshed.serial;
   const CasRead seen = server.read("lock/a");
-  ASSERT_TRUE(server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(refreshed)}));
+  ASSERT_TRUE(server.write({"lock/a", seen.version, seen.lineage, stored_lock_text(refreshed)}));
   ASSERT_TRUE(advance_until(
       [this] { return lock().durable.value->find(ClientId{"next"}) != nullptr; }, 30s));
   send(Read{});

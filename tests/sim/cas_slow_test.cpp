@@ -121,7 +121,7 @@ TEST_F(CasCalls, AReleaseWaitsForASlowStoreAfterARenewalHasLostItsRaces) {
     const CasRead stored = server.read("lock/a");
     ASSERT_TRUE(server.write({.key = "lock/a",
                               .version = stored.version,
-                              .timeline = stored.timeline,
+                              .lineage = stored.lineage,
                               .text = stored.text}));
     advance(300ms);
   }

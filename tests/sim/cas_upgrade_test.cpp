@@ -64,7 +64,7 @@ class CasUpgrade : public Scripted {
   }
   void put(const std::string& key, const std::string& text) {
     const CasRead seen = server.read(key);
-    ASSERT_TRUE(server.write({key, seen.version, seen.timeline, text}));
+    ASSERT_TRUE(server.write({key, seen.version, seen.lineage, text}));
   }
   CasRoot root() const { return parse_root(server.read("root").text).value(); }
   RegistryShard shard_of(const std::string& name) const {
@@ -175,7 +175,7 @@ TEST_F(CasUpgrade, RestoredRecoversTheFormatAndTheGenerationOfALostRoot) {
   const std::uint64_t token = next_token("a");
   server.delete_lock("a");
   const CasRead seen = server.read("root");
-  ASSERT_TRUE(server.write({"root", seen.version, seen.timeline, std::nullopt}));
+  ASSERT_TRUE(server.write({"root", seen.version, seen.lineage, std::nullopt}));
   ASSERT_TRUE(declare_restored(start_process(admin), admin.context(), 0));
   EXPECT_EQ(root().upgrade, kUpgradeDecided);
   EXPECT_GT(make_token(Epoch{1}, (root().generation - 1) * kGenerationGap).value, token);

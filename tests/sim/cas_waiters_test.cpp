@@ -41,7 +41,7 @@ class CasWaiters : public Scripted {
     auto lock = parse_stored_lock(seen.text).value();
     change(lock);
     ++lock.serial;
-    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(lock)}));
+    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.lineage, stored_lock_text(lock)}));
   }
 
   CasServer server{sim};

@@ -113,8 +113,8 @@ TEST_F(CasScan, KubernetesReadsOnlyTheHeldLocks) {
 
 TEST_F(CasScan, PlaceholdersAreRead) {
   start(CasFlavor::postgresql);
-  ASSERT_TRUE(server->write(
-      {"lock/new", "", server->read("root").timeline, std::string(kPlaceholderText)}));
+  ASSERT_TRUE(
+      server->write({"lock/new", "", server->read("root").lineage, std::string(kPlaceholderText)}));
   connect();
   const Report report = scan();
   EXPECT_TRUE(report.contains("new"));

@@ -60,7 +60,7 @@ TEST_F(ScriptedCasStore, AGrantThatNeedsARegistrationIsNotStarved) {
   server.after_write = [&] {
     if (std::exchange(version, server.read(shard).version) != server.read(shard).version) {
       const CasRead seen = server.read("lock/a");
-      rivals += server.write({"lock/a", seen.version, seen.timeline, seen.text}) ? 1 : 0;
+      rivals += server.write({"lock/a", seen.version, seen.lineage, seen.text}) ? 1 : 0;
     }
   };
   EXPECT_TRUE(take_and_release(std::chrono::seconds(30)));
@@ -77,14 +77,14 @@ TEST_F(ScriptedCasStore, APruneThatOverlapsAnAcquisitionLeavesNoStandIn) {
   RegistryShard shard = parse_shard(server.read(place.key).text).value();
   lock.registered = kBeingPruned;
   unregister_lock(shard, place.entry, lock.durable.value->count);
-  const auto marked = server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(lock)});
+  const auto marked = server.write({"lock/a", seen.version, seen.lineage, stored_lock_text(lock)});
   const auto pruned =
-      server.write({place.key, server.read(place.key).version, seen.timeline, shard_text(shard)});
+      server.write({place.key, server.read(place.key).version, seen.lineage, shard_text(shard)});
   ASSERT_TRUE(marked && pruned);
   bool has_tried = false;
   server.after_write = [&] {
     if (server.read(place.key).version != *pruned && !std::exchange(has_tried, true)) {
-      EXPECT_FALSE(server.write({"lock/a", *marked, seen.timeline, std::nullopt}));
+      EXPECT_FALSE(server.write({"lock/a", *marked, seen.lineage, std::nullopt}));
     }
   };
   EXPECT_TRUE(take_and_release(std::chrono::seconds(30)));
@@ -103,7 +103,7 @@ TEST_F(ScriptedCasStore, AWaiterOnABusyLockDefersItsTicketAndStoresItLater) {
   const auto stored = [this] { return parse_stored_lock(server.read("lock/a").text).value(); };
   const auto rewrite = [this](const std::string& text) {
     const CasRead seen = server.read("lock/a");
-    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.timeline, text}));
+    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.lineage, text}));
   };
   auto lock = stored();
   lock.queue.push_back(

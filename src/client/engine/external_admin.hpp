@@ -38,6 +38,7 @@ struct FailoverSettings {
 struct StoreUpgrade {
   bool has_changed = false;          // Otherwise, the store was upgraded already.
   bool has_hidden_standbys = false;  // This user cannot see whether they have the upgrade.
+  std::string moved_to = {};         // This is the table's new name if it was moved.
 };
 
 class ExternalAdmin {
@@ -56,8 +57,7 @@ class ExternalAdmin {
   // a group gets the ID `group`, unless that is empty. See Capabilities::restore for these two.
   virtual AdminResult<void> declare_restored(FencingToken above, const std::string& group) = 0;
   virtual AdminResult<void> change_settings(const FailoverSettings& settings) = 0;
-  // Converts the store to a format without a limit on lock names. Only a store that has failover
-  // settings can be upgraded.
+  // Converts the store to the newest format. Only a store that has failover settings can be upgraded.
   virtual AdminResult<StoreUpgrade> upgrade() {
     return std::unexpected(Fault{FaultKind::refused, "this store cannot be upgraded"});
   }

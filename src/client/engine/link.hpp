@@ -139,6 +139,9 @@ class Link {
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }
   // Returns a line for the inspection commands if the server answers but is blocking all locks.
   [[nodiscard]] virtual std::string why_blocked() const { return {}; }
+  // Returns an explanation if the server must announce a lease of this span before it grants one.
+  // It then starts or completes that announcement.
+  virtual std::string announce_span(std::chrono::milliseconds /*span*/) { return {}; }
   // Returns the settings that apply once this client has held a lock. They are empty unless a
   // failover of the server blocks all locks.
   [[nodiscard]] virtual FailoverSettings failover_settings() const { return {}; }

@@ -1,4 +1,5 @@
-// Lets a command complete the wait after a PostgreSQL failover despite --try and --wait.
+// Lets a command complete the wait after a PostgreSQL failover, or the announcement of a longer
+// timeout, despite --try and --wait.
 //
 // Threads: any.
 #pragma once

@@ -89,6 +89,14 @@ bool LeaseKeeper::refers_to_holder() const {
 
 // A request that may be refused, or may replace or pass others, must reach the servers immediately.
 void LeaseKeeper::on_ready() {
+  const auto again = [this] {
+    if (request_.is_waiting()) {
+      on_ready();
+    }
+  };
+  if (wait_.awaits_announcement(again)) {
+    return;
+  }
   const bool only_waits = !request_.options.try_once && !request_.job.waiting_max &&
                           !replace_.is_due() && request_.options.reservation_key.empty() &&
                           request_.enclosing.empty();
@@ -323,7 +331,7 @@ void LeaseKeeper::on_busy(const Busy& busy) {
   }
   const std::string why = wait_.on_busy(busy, takeover_->waits_for_holder());
   if (takeover_->ends_single_try(busy.record)) {
-    wait_.refuse({Errc::held_by_other, why});
+    wait_.refuse_as_busy(why);
   } else if (!request_.is_given_up()) {
     replace_.on_busy(busy.record);
     takeover_->on_busy(busy.record, why);

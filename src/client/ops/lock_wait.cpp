@@ -10,8 +10,10 @@
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
 #include "os/duration_text.hpp"
+#include "protocol/lease/timing.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -26,6 +28,9 @@ constexpr TimeLimit kLastTryLimit = TimeLimit::at_least(std::chrono::seconds(2))
 constexpr std::chrono::seconds kTrySilenceLimit{2};
 // A server and a client's files do not get their new credentials at the same moment.
 constexpr std::chrono::seconds kRotationTolerated{30};
+// An announcement takes a minute. If it fails, the request itself reports the cause.
+constexpr std::chrono::seconds kAnnouncementLimit{75};
+constexpr std::chrono::milliseconds kAnnouncementPoll{500};
 
 bool is_held_without_heartbeat(const std::optional<State>& state) {
   return state && !record_of(*state).is_free() &&
@@ -68,6 +73,34 @@ void LockWait::stop() {
   if (outcome_) {
     refuse({Errc::outcome_unknown, "the client was stopped while waiting for the lock"});
   }
+}
+
+void LockWait::refuse_as_busy(const std::string& why) {
+  refuse({is_blocked_ ? Errc::no_quorum : Errc::held_by_other, why});
+}
+
+bool LockWait::awaits_announcement(std::function<void()> again) {
+  const ConnectionState& server = cluster_.servers()[0].state;
+  const SteadyTime now = request_.runtime.steady_now();
+  const auto span =
+      std::max(options_.timeout, claim_lease(options_.timeout)) + options_.stop_timeout;
+  const bool may_wait = ignores_limits_after_failover() && server.connected && is_pending() &&
+                        now < started_at_ + kAnnouncementLimit;
+  if (std::string why = may_wait ? server.link->announce_span(span) : ""; !why.empty()) {
+    pause_limit();
+    note_obstacle(Obstacle::stand_in, why);
+    set_reason({.why = std::move(why)});
+    after_announcement_ = std::move(again);
+    announcement_timer_.set_after(kAnnouncementPoll);
+    return true;
+  }
+  if (std::exchange(after_announcement_, nullptr)) {
+    started_at_ = now;
+    obstacle_.reset();
+    reason_.clear();
+    options_.wait ? set_limit(*options_.wait) : limit_single_try();
+  }
+  return false;
 }
 
 bool LockWait::grant() {
@@ -244,20 +277,23 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
   if (why == "free") {
     why += ", but earlier waiters come first";
   }
-  if (busy.takeover && is_held_by_stand_in(busy.record)) {
+  is_blocked_ = is_blocked_by_stand_in(busy.record) && !request_.session().is_kept_out(busy.record);
+  const ConnectionState& server = cluster_.servers()[0].state;
+  const std::string failover = is_blocked_ && server.connected ? server.link->why_blocked() : "";
+  if (!failover.empty()) {
+    why = failover;
+  } else if (busy.takeover && is_blocked_) {
     // The time is rounded, because callers print the reason whenever it changes.
     using Steps = std::chrono::duration<std::int64_t, std::deca>;
     why += ", for up to " + duration_text(std::chrono::floor<Steps>(*busy.takeover) + Steps(1)) +
            " more";
   }
-  if (is_limited_failover_wait(cluster_.config(), busy.record) &&
+  if (is_blocked_ && is_limited_failover_wait(cluster_.config(), busy.record) &&
       (options_.try_once || options_.wait || request_.job.waiting_max)) {
-    why +=
-        "; after a failover or restore, one client has to wait until all earlier leases have "
-        "ended, so keep retrying on this host, or wait without a limit";
+    why += "; keep retrying on this host, or wait without a limit";
   }
   obstacle_.reset();
-  if (is_held_by_stand_in(busy.record)) {
+  if (is_blocked_) {
     note_obstacle(Obstacle::stand_in, why);
   } else if (busy.record.is_free() && busy.record.gate.state != GateState::open) {
     note_obstacle(Obstacle::closed_lock, why);
@@ -283,7 +319,7 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
 }
 
 void LockWait::on_closed(const Closed& closed) {
-  reason_is_outage_ = false;
+  reason_is_outage_ = is_blocked_ = false;
   const std::string why = closed_text(closed);
   const std::string& name = request_.name();
   if (closed.declined == Declined::set_back) {
@@ -367,7 +403,11 @@ Error LockWait::timeout_error() const {
     const Error outage = explain_no_quorum(cluster_, request_.name(), session);
     return {Errc::no_quorum, late + ": " + outage.text};
   }
-  return {Errc::held_by_other, late + (reason_.empty() ? "" : ": " + reason_)};
+  const bool is_blocked = reason_.empty() && session != nullptr
+                              ? is_blocked_by_stand_in(newest_record(*session))
+                              : is_blocked_;
+  return {is_blocked ? Errc::no_quorum : Errc::held_by_other,
+          late + (reason_.empty() ? "" : ": " + reason_)};
 }
 
 }  // namespace dexlock

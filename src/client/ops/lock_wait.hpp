@@ -20,6 +20,8 @@ class LockWait {
   [[nodiscard]] bool start(Completion<void> done);
   void stop();  // Only this function may be called before start().
   void refuse(Error why) { outcome_->settle(std::unexpected(std::move(why))); }
+  // Ends the wait after on_busy(). If no holder is known to be working, the error is an outage.
+  void refuse_as_busy(const std::string& why);
   // Returns false if the wait has already ended.
   [[nodiscard]] bool grant();
   // These end the wait and return true if the servers can never grant the request: they keep no
@@ -31,6 +33,10 @@ class LockWait {
   [[nodiscard]] bool refuses_semaphore();
   // Passes `refusal` to `done`. With `strict_busy`, a failed test write may make it an outage.
   void verify_refusal(Error refusal, Completion<void> done);
+
+  // Returns true if a command has to wait until the server has announced its timeouts. The limits
+  // start over afterward. `again` is then called in a moment, and must repeat this call.
+  [[nodiscard]] bool awaits_announcement(std::function<void()> again);
 
   // Replaces the time limit. The new one counts from now.
   void set_limit(std::chrono::milliseconds limit);
@@ -82,8 +88,14 @@ class LockWait {
   std::optional<Obstacle> warned_of_;
   PermanentRefusal permanent_refusal_{request_.engine};
   bool reason_is_outage_ = false;
+  bool is_blocked_ = false;  // The latest refusal was due to a stand-in.
   bool is_stopped_ = false;
   bool is_in_last_try_ = false;
+  std::function<void()> after_announcement_;
+  Timer announcement_timer_{request_.runtime, [this] {
+                              const auto again = after_announcement_;  // The call replaces it.
+                              again();
+                            }};
   Timer limit_timer_{request_.runtime, [this] { on_limit(); }};
   Timer silence_timer_{request_.runtime, [this] { check_connections(); }};
   Timer warning_timer_{request_.runtime, [this] { warn_of_obstacle(); }};

@@ -5,6 +5,7 @@
 
 #include "client/ops/failover_limits.hpp"
 #include "protocol/paxos/successor.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -18,12 +19,10 @@ void ignore_limits_after_failover() { ignores_failover_limits = true; }
 bool is_limited_failover_wait(const Config& config, const Record& record) {
   return !ignores_failover_limits &&
          config.servers.front().capabilities.restore == Restore::waits_out_leases &&
-         is_held_by_stand_in(record);
+         has_stand_in(record);
 }
 
-bool is_held_by_stand_in(const Record& record) {
-  return record.find(ClientId{std::string(kStandInClient)}) != nullptr;
-}
+bool ignores_limits_after_failover() { return ignores_failover_limits; }
 
 // Raising the tokens uses the same epoch numbers as a recovery, but keeps the servers. A small
 // group with the same servers may also consist of the survivors.

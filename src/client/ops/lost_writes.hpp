@@ -13,8 +13,8 @@ namespace dexlock {
 // process honors its wait limits meanwhile. That wait is usually much longer than a lease.
 [[nodiscard]] bool is_limited_failover_wait(const Config& config, const Record& record);
 
-// Returns true if the lock is held in place of a client that the store may have forgotten.
-[[nodiscard]] bool is_held_by_stand_in(const Record& record);
+// Returns true if this process sits out such waits despite the limits of its requests.
+[[nodiscard]] bool ignores_limits_after_failover();
 
 // Marks `departed` as unknown if its record comes from a minority of the servers.
 [[nodiscard]] Departed as_known_to(const Group& group, Departed departed);

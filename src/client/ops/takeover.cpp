@@ -196,12 +196,12 @@ void Takeover::extend_single_try(const Record& record, const std::string& why) {
     return;  // The dead holder has left silent waiters behind.
   }
   if (record.is_free() || request_.session().is_kept_out(record)) {
-    wait_.refuse({Errc::held_by_other, why});
+    wait_.refuse_as_busy(why);
     return;
   }
   ask_servers_if_dead(record, [this, why](bool dead) {
     if (!dead) {
-      wait_.refuse({Errc::held_by_other, why});
+      wait_.refuse_as_busy(why);
     } else if (!std::exchange(try_waits_, true)) {
       states_when_quiet_ = request_.session().states();
       request_.driver->acquire(Patience::wait);

@@ -26,6 +26,13 @@ enum class Intent {
   force,    // an operator's eviction: as evict, without the proof
 };
 
+// The grant that the sender holds or is releasing, if any. It is not sent. A compare-and-swap store
+// uses it to recognize a holder after a failover.
+struct OwnGrant {
+  GrantId grant;
+  ClientId client;
+};
+
 // Phase 1 [CASPaxos 2.2, step 1].
 struct Prepare {
   Ballot ballot;
@@ -35,6 +42,7 @@ struct Prepare {
   std::uint32_t beat = 0;      // for Intent::evict: the highest heartbeat observed
   std::vector<BootId> boots;   // for Intent::evict: the volatile tables observed
   bool lists_tickets = false;  // See State::lists_tickets.
+  OwnGrant own = {};
 };
 
 // Phase 2, with the sticky promise for the proposer's next ballot on top.
@@ -66,6 +74,7 @@ struct Heartbeat {
   FencingToken token;
   std::uint32_t beat = 0;
   Ballot granted;  // the newest ballot at which the sender knows itself chosen as a holder
+  OwnGrant own = {};
 };
 
 // A heartbeat of the only holder, who knows the record that `op` wrote and that nobody waits. Where

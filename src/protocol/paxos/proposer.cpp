@@ -149,7 +149,7 @@ ProposerOutput Proposer::prepare() {
   replies_.assign(servers_, std::nullopt);
   ProposerOutput output;
   send_all(output, Prepare{ballot_, operation_.intent, operation_.claim, operation_.victim,
-                           operation_.beat, operation_.boots});
+                           operation_.beat, operation_.boots, false, operation_.own});
   return output;
 }
 

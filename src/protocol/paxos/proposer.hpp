@@ -53,6 +53,7 @@ struct Operation {
   OpId op;                   // of several fast votes that might be built on, its own is
   std::optional<Fast> fast;  // tried first, unless a sticky promise does as well
   Ballot shown{};            // of the newest value that whoever asks has seen on any server
+  OwnGrant own{};
 };
 
 struct Chosen {

@@ -383,6 +383,12 @@ Change evict(const Record& base, const GrantId& victim, const AcquireSpec& spec,
   return grant_after_eviction(std::move(next), *evicted, spec, waiting);
 }
 
+void expire_holder(Record& record, const Holder& holder, WallTime now) {
+  remove_holders(record, EndKind::expired, true,
+                 [&](const Holder& listed) { return listed.token == holder.token; });
+  log_lost_hold(record, holder, EndKind::expired, now);
+}
+
 Change evict_offer(const Record& base, const GrantId& victim, const AcquireSpec& spec,
                    const std::vector<Ticket>& waiting) {
   const Holder* offer = base.find(victim);

@@ -139,6 +139,9 @@ enum class Lift { by_hand, arrived };
 [[nodiscard]] Change evict(const Record& base, const GrantId& victim, const AcquireSpec& spec,
                            const std::vector<Ticket>& waiting = {});
 
+// Removes a holder whose lease is known to have ended, as evict() does, and grants nothing.
+void expire_holder(Record& record, const Holder& holder, WallTime now);
+
 // Like evict(), but for a handover that was never claimed. It records no crash, and the previous
 // holder stays on record.
 [[nodiscard]] Change evict_offer(const Record& base, const GrantId& victim, const AcquireSpec& spec,

@@ -25,6 +25,11 @@ void GrantHistory::save_to(Saved& saved) const {
   saved.maybe_listed = may_be_listed();
 }
 
+OwnGrant GrantHistory::own_grant() const {
+  const Holder* mine = record_ ? record_->find(token_) : nullptr;
+  return mine != nullptr ? OwnGrant{{token_, mine->op}, mine->client} : OwnGrant{};
+}
+
 void GrantHistory::on_request() { forget_token(); }
 
 void GrantHistory::before_proposing_grant(SessionStep& step, const OpId& op, bool is_fast) {

@@ -45,6 +45,8 @@ class GrantHistory {
   [[nodiscard]] const Ballot& ballot() const { return ballot_; }
   // This is the value that was chosen at ballot(). It is empty after a release.
   [[nodiscard]] const Value& record() const { return record_; }
+  // This is empty while the token is 0.
+  [[nodiscard]] OwnGrant own_grant() const;
   [[nodiscard]] const OpId& proposed_grant() const { return proposed_grant_; }
   [[nodiscard]] bool has_sent_fast() const { return has_sent_fast_; }
   // Returns the record's count of grants when this client last acquired the lock, or nothing if an

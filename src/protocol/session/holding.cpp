@@ -17,7 +17,7 @@ namespace dexlock::phases {
 namespace {
 
 Heartbeat heartbeat(const GrantHistory& history, std::uint32_t number) {
-  return Heartbeat{history.token(), number, history.ballot()};
+  return Heartbeat{history.token(), number, history.ballot(), history.own_grant()};
 }
 
 // Returns true if the client is the only holder, and no server has shown a later value or a waiter.

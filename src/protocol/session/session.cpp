@@ -80,6 +80,7 @@ void Session::carry_out(SessionStep& step, phases::NextStep&& next) {
         if (const State* newest = contender_.view().newest()) {
           proposal.operation.shown = newest->accepted;
         }
+        proposal.operation.own = history_.own_grant();
         dispatch(step, attempts_.propose(step, std::move(proposal.operation), proposal.promise));
       },
       [&](phases::Finish) { phase_.emplace<Idle>(); },

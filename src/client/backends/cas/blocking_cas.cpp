@@ -182,6 +182,10 @@ Result<CasStore::Replication> BlockingCas::replication() {
   return call<CasStore::Replication>([&](auto done) { store_.await_standbys(done); });
 }
 
+Result<std::string> BlockingCas::move_table() {
+  return call<std::string>([&](auto done) { store_.move_table(done); });
+}
+
 Result<void> BlockingCas::pause(std::chrono::milliseconds length) {
   std::optional<Timer> timer;
   return call([&](auto done) { timer.emplace(runtime_, [done] { done({}); }).set_after(length); });

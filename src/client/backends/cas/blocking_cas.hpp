@@ -55,7 +55,7 @@ class BlockingCas {
   Result<bool> change_shard(const CasRoot& root, CasCatalog::Shard shard,
                             const std::function<void(RegistryShard&)>& change);
 
-  // Returns a recent root, which it stores first if the store is on a new timeline.
+  // Returns a recent root, which it stores first if the store has a new lineage.
   Result<CasRoot> root_for_writing();
   // Returns the root as it is stored afterward.
   Result<CasRoot> change_root(const RootChange& change);
@@ -63,6 +63,7 @@ class BlockingCas {
   Result<void> store_root(const RootChange& change);
   Result<void> await_standbys();
   Result<CasStore::Replication> replication();  // See CasStore::await_standbys().
+  Result<std::string> move_table();             // See CasStore::move_table().
   Result<void> pause(std::chrono::milliseconds length);
 
  private:

@@ -50,7 +50,8 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                         .must_exist = setup.use.must_exist,
                         .make_store = std::move(make_store),
                         .shared = setup.use.shared,
-                        .on_warning = warn_once},
+                        .on_warning = warn_once,
+                        .link_state = setup.use.link_state},
                        std::move(setup.handlers));
 }
 

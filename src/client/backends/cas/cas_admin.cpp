@@ -11,6 +11,7 @@
 #include "client/backends/cas/cas_upgrade.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
+#include "client/backends/cas/rules/wait_start.hpp"
 #include "client/engine/cluster.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/record/lock_name.hpp"
@@ -58,16 +59,38 @@ std::unexpected<Error> wait_in_progress() {
   return wait_not_lowered("such a wait is in progress; acquire any lock to complete it");
 }
 
+std::string failover_effect_text(const CasRoot& root) {
+  const std::string wait = duration_text(root.longest);
+  if (root.lossless) {
+    return "failover is declared lossless, so holders keep their locks; run dex-lock restored "
+           "after a forced promotion or a point-in-time recovery, which blocks all locks for " +
+           wait;
+  }
+  const std::string start =
+      "after a failover, running jobs continue, and other locks are blocked for ";
+  const SpansInUse spans = root.spans.value_or(SpansInUse{});
+  if (!is_upgraded(root) || spans.longest.count() == 0 || spans.longest >= root.longest) {
+    return start + wait;
+  }
+  return spans.state == SpansInUse::State::fixed
+             ? start + duration_text(spans.longest) + ", or for " + wait +
+                   " if no client was active just before"
+             : start + wait + "; active clients shorten that to " +
+                   duration_text(std::max(spans.longest, spans.wanted)) +
+                   " once no longer timeout has been used for an hour";
+}
+
 void add_failover_findings(const CasRoot& root, std::chrono::milliseconds safe_wait,
                            std::vector<Diagnosis>& findings) {
-  const std::string wait = duration_text(root.longest);
-  findings.push_back(
-      {Grade::ok, "server", "",
-       root.lossless
-           ? "failover is declared lossless, so holders keep their locks; run dex-lock restored "
-             "after a forced promotion or a point-in-time recovery, which blocks all locks for " +
-                 wait
-           : "a failover stops all holders, and blocks all locks for " + wait});
+  findings.push_back({Grade::ok, "server", "", failover_effect_text(root)});
+  if (!root.spans) {
+    findings.push_back(
+        {Grade::warn, "server", "",
+         std::string("the table has an older format, which ") +
+             (root.upgrade.empty() ? "has room for about 78,000 lock names, and " : "") +
+             "cannot shorten the wait after a failover",
+         "once every client has version 0.9.0, run dex-lock database --upgrade"});
+  }
   if (safe_wait < root.longest) {
     findings.push_back({Grade::ok, "server", "",
                         "the wait after a failover was raised from " + duration_text(safe_wait) +
@@ -76,8 +99,7 @@ void add_failover_findings(const CasRoot& root, std::chrono::milliseconds safe_w
   }
   if (!root.lowering.id.empty()) {
     findings.push_back({Grade::warn, "server", "",
-                        "a change of the wait after a failover has not finished, and version 0.3.0 "
-                        "cannot use the table until it does",
+                        "a change of the wait after a failover has not finished",
                         "run dex-lock database --failover-wait " +
                             std::to_string(root.lowering.to.count()) + "ms"});
   }
@@ -87,11 +109,9 @@ void add_failover_findings(const CasRoot& root, std::chrono::milliseconds safe_w
 std::optional<Diagnosis> registry_warning(const CasRoot& root,
                                           const std::map<std::string, RegistryShard>& shards,
                                           bool can_upgrade) {
-  if (!root.upgrade.empty() && !are_all_closed(shards)) {
-    return Diagnosis{
-        Grade::warn, "server", "",
-        "an upgrade of the table has not finished, and clients before 0.8.0 are refused",
-        "run dex-lock database --upgrade"};
+  if (root.spans ? !is_upgraded(root) : !root.upgrade.empty() && !are_all_closed(shards)) {
+    return Diagnosis{Grade::warn, "server", "", "an upgrade of the table has not finished",
+                     "once every client has version 0.9.0, run dex-lock database --upgrade"};
   }
   std::size_t fullest = 0;
   for (const auto& [key, shard] : shards) {
@@ -135,9 +155,7 @@ class CasAdmin final : public ExternalAdmin {
           [&](auto done) { place_.confirmation.confirm_for_operator(checked, done); })));
     }
     return named(store_.store_root([lossless = settings.lossless](CasRoot& root) {
-      if (lossless) {
-        root = with_lossless_failover(std::move(root), *lossless);
-      }
+      root.lossless = lossless.value_or(root.lossless);
     }));
   }
 
@@ -167,7 +185,7 @@ class CasAdmin final : public ExternalAdmin {
         findings.push_back({one.level, one.check, "", one.text, one.remedy});
       }
     }
-    if (root && root->timeline > 0) {
+    if (root && root->lineage.timeline > 0) {
       add_failover_findings(*root, place_.catalog.safe_wait(), findings);
     }
     if (const auto done = root ? examine_registry(*root, findings) : Result<void>(); !done) {
@@ -190,11 +208,21 @@ class CasAdmin final : public ExternalAdmin {
                                                             const ReadIdleTimes& step) override {
     TRY(check_member(where));
     TRY_ASSIGN(const auto locks, named(read_locks(step.names)));
+    // A restore may have lost any use since the backup, but a failover loses only the last moments.
+    RootAncestry restore = root().ancestry;
+    if (root().lineage.timeline == 0 && root().intact_since() > 1) {
+      TRY_ASSIGN(const auto wait, named(store_.read_all({kCasWaitKey})));
+      restore = {.promoted_since = root().intact_since(),
+                 .restored_at = wait_start_in(wait.front().text)};
+    }
     std::vector<std::chrono::seconds> times;
     times.reserve(locks.size());
     for (const StoredLock& lock : locks) {
-      times.push_back(
-          std::chrono::floor<std::chrono::seconds>(place_.quiet_time(lock_in(root(), lock))));
+      const auto used_at = lock.generation < restore.promoted_since
+                               ? std::max(lock.active_at, restore.restored_at)
+                               : lock.active_at;
+      times.push_back(std::chrono::floor<std::chrono::seconds>(
+          std::max(place_.wall_time() - used_at, std::chrono::milliseconds(0))));
     }
     return times;
   }
@@ -309,17 +337,27 @@ class CasAdmin final : public ExternalAdmin {
                       ", so its tokens are unknown; pass --above with the highest token that may "
                       "have been granted");
     }
-    return store_.store_root([found, above, group](CasRoot& root) {
+    // A recreated root has the newest format, which must not lock out the clients of an older table.
+    const bool is_older_table =
+        place_.catalog.is_root_unused() &&
+        (are_all_closed(shards) ||
+         !std::ranges::all_of(shards | std::views::values, &RegistryShard::is_closed));
+    TRY(store_.store_root([found, above, group, is_older_table](CasRoot& root) {
       root.generation = std::max(root.generation, found.generation);
       root.epoch = std::max(root.epoch, found.epoch);
-      root.upgrade = found.upgrade.empty() ? root.upgrade : found.upgrade;
+      if (is_older_table && !root.active) {
+        root.upgrade = found.upgrade;
+        root.spans.reset();
+      }
       root = after_restore(covering(std::move(root), found.longest), above.value);
       // Clients form a group only in the first epoch.
       if (!root.active && (!group.empty() || root.epoch != Epoch{1})) {
         root.group = group.empty() ? group_digest(root.incarnation + '\n') : group;
         root.active = true;
       }
-    });
+    }));
+    TRY(store_.root_for_writing());  // This records the restore in the origin.
+    return {};
   }
 
   // A lowering is announced first, and the leases are checked again once all clients know of it.
@@ -338,7 +376,7 @@ class CasAdmin final : public ExternalAdmin {
     Result<void> checked = check_leases(wait);  // The announcement is withdrawn even if this fails.
     TRY(store_.change_root([lowering, is_safe = checked.has_value()](CasRoot& root) {
       if (root.lowering == lowering) {
-        root.longest = is_safe && root.settled ? lowering.to : root.longest;
+        root = is_safe && root.settled ? lowered(std::move(root)) : root;
         root.lowering = {};
       }
     }));
@@ -377,7 +415,7 @@ class CasAdmin final : public ExternalAdmin {
       const RegistryPlace at = registry_place_of_lock(name);
       const RegistryShard& shard = shards[at.key];
       return shard.entries.contains(at.entry) ||
-             (shard.is_closed &&
+             ((shard.is_closed || root().spans) &&
               std::ranges::binary_search(own, at.own_key.substr(kCasEntryPrefix.size())));
     });
     return names;
@@ -402,21 +440,16 @@ class CasAdmin final : public ExternalAdmin {
     TRY_ASSIGN(const auto shards, store_.stored_shards());
     if (auto warning = registry_warning(current, shards, store_.takes_batches())) {
       findings.push_back(std::move(*warning));
-    } else if (are_all_closed(shards)) {
-      findings.push_back(
-          {Grade::ok, "server", "",
-           "the table is upgraded, so it takes any number of lock names, and refuses "
-           "clients before 0.8.0"});
     }
     TRY_ASSIGN(const auto missing, find_unregistered());
     if (!missing.empty()) {
       const RegistryPlace at = registry_place_of_lock(missing.front());
       const auto shard = shards.find(at.key);
-      findings.push_back(
-          missing_registry(shard != shards.end() && shard->second.is_closed
-                               ? "the row " + at.own_key
-                               : std::string(place_.wording.registry_shard) + at.key.back(),
-                           missing));
+      findings.push_back(missing_registry(
+          (shard != shards.end() ? shard->second.is_closed : current.spans.has_value())
+              ? "the row " + at.own_key
+              : std::string(place_.wording.registry_shard) + at.key.back(),
+          missing));
     }
     return {};
   }

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/backends/cas/rules/origin.hpp"
+
 namespace dexlock {
 namespace {
 
-// Every read and write checks the timeline, so safety after a failover does not depend on these.
+// Every read and write checks the lineage, so safety after a failover does not depend on these.
 constexpr std::chrono::seconds kRootTrusted{10};
 constexpr std::chrono::seconds kUnsettledRootTrusted{1};
 // A lease may be written this long after its root has expired, without another read of the root.
@@ -27,6 +29,11 @@ std::unexpected<Error> foreign_key(std::string_view key) {
 }
 
 }  // namespace
+
+std::chrono::milliseconds stored_wall_time(const Runtime& runtime) {
+  const auto now = runtime.wall_now().time_since_epoch();
+  return std::max(std::chrono::floor<std::chrono::milliseconds>(now), std::chrono::milliseconds(0));
+}
 
 Error contended_error() {
   return {Errc::store_busy,
@@ -142,80 +149,111 @@ Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
   return found;
 }
 
+// A store with batches is PostgreSQL, whose new tables have the newest format.
+CasRoot CasCatalog::new_root(const CasLineage& lineage) const {
+  CasRoot root{.incarnation = std::string(runtime_.new_client_id().text),
+               .lineage = lineage,
+               .longest = options_.max_timeout};
+  if (store_.takes_batches()) {
+    root.upgrade = kUpgradeDecided;
+    root.spans = SpansInUse{};
+  }
+  return root;
+}
+
 void CasCatalog::keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored,
-                      SteadyTime read_at) {
+                      ReadTime read_at) {
   is_stored_ = is_stored;
-  trusted_until_ = read_at + (root.settled ? kRootTrusted : kUnsettledRootTrusted);
+  trusted_until_ = read_at.steady + (root.settled ? kRootTrusted : kUnsettledRootTrusted);
   safe_wait_ = std::min(safe_wait, root.longest);
   root_ = std::move(root);
+  watch_.saw(*root_, read_at.instant, runtime_.now());
+  options_.on_root();
 }
 
 void CasCatalog::update_root(Update update) {
-  const SteadyTime read_at = runtime_.steady_now();
+  const ReadTime read_at{runtime_.steady_now(), runtime_.now()};
   store_.read(std::string(kCasRootKey), [this, read_at,
                                          update = std::move(update)](const Result<CasRead>& seen) {
-    const auto found = seen ? root_in(*seen) : std::unexpected(seen.error());
-    if (!found || (!*found && !options_.may_create)) {
-      update.handler(found ? Result<void>() : std::unexpected(found.error()));
-      return;
-    }
-    is_root_unused_ = !*found || (!(*found)->active && (*found)->generation == 1);
-    CasRoot next = *found ? **found
-                          : CasRoot{.incarnation = std::string(runtime_.new_client_id().text),
-                                    .timeline = seen->timeline,
-                                    .system = seen->system,
-                                    .longest = options_.max_timeout};
-    const auto old_wait = next.longest;
-    const auto safe = safe_wait_in(next, *seen);
-    if (!safe) {
-      update.handler(foreign_key(kCasSafeWaitKey));
-      return;
-    }
-    next = root_for(std::move(next), *seen);
-    if (update.change) {
-      update.change(next);
-    }
-    if (const bool is_stored = next == *found;
-        (is_stored && !update.always_writes) || (*found && !update.change)) {
-      keep(std::move(next), safe->wait, is_stored, read_at);
-      update.handler({});
-      return;
-    }
-    // Only PostgreSQL has a max_timeout, and standbys that could miss a raise.
-    const bool raises = options_.max_timeout.count() > 0 && next.longest > old_wait;
-    const auto on_written = [=, this] {
-      keep(next, safe->wait, true, read_at);
-      if (raises && update.reports_raise) {
-        options_.on_raise(old_wait);
-      }
-      update.handler({});
-    };
-    const CasWrite change{std::string(kCasRootKey), seen->version, seen->timeline, root_text(next)};
-    if (!raises) {
-      write_for(update, change, on_written);
-      return;
-    }
-    // This write keeps the safe wait at its old value, and makes any earlier confirmation fail.
-    write_for(update,
-              {std::string(kCasSafeWaitKey), seen->safe_wait_version, seen->timeline,
-               safe_wait_text(*safe)},
-              [=, this] { write_for(update, change, on_written); });
+    seen ? apply_update(update, *seen, read_at) : update.handler(std::unexpected(seen.error()));
   });
 }
 
-void CasCatalog::write_for(const Update& update, CasWrite change, std::function<void()> then) {
-  store_.write(std::move(change),
-               [this, update, then = std::move(then)](const Result<CasWritten>& written) {
-                 if (!written) {
-                   update.handler(std::unexpected(written.error()));
-                 } else if (*written) {
-                   then();
-                 } else if (may_retry(update.began)) {
-                   update_root(update);
-                 } else {
-                   update.handler(std::unexpected(contended_error()));
-                 }
-               });
+void CasCatalog::apply_update(const Update& update, const CasRead& seen, ReadTime read_at) {
+  const auto found = root_in(seen);
+  if (!found || (!*found && !options_.may_create)) {
+    update.handler(found ? Result<void>() : std::unexpected(found.error()));
+    return;
+  }
+  const bool exists = found->has_value();
+  const CasRoot stored = exists ? **found : new_root(seen.lineage);
+  is_root_unused_ = !stored.active && stored.generation == 1;
+  const auto safe = safe_wait_in(stored, seen);
+  const auto located = locate_root(stored, seen, stored_wall_time(runtime_));
+  if (!safe || !located) {
+    update.handler(foreign_key(safe ? kCasOriginKey : kCasSafeWaitKey));
+    return;
+  }
+  watch_.saw(located->root, read_at.instant, runtime_.now());
+  CasRoot next = located->root;
+  if (exists && !update.change) {
+    const CasRoot due = watch_.with_due_changes(next, runtime_.now(), stored_wall_time(runtime_));
+    keep(std::move(next), safe->wait, root_text(due) == seen.text && !located->new_origin, read_at);
+    update.handler({});
+    return;
+  }
+  next = watch_.with_due_changes(std::move(next), runtime_.now(), stored_wall_time(runtime_));
+  if (update.change) {
+    update.change(next);
+  }
+  std::deque<CasWrite> changes;
+  if (exists && located->new_origin) {
+    changes.push_back({std::string(kCasOriginKey), seen.origin_version, seen.lineage,
+                       origin_text(*located->new_origin)});
+  }
+  // Only PostgreSQL has a max_timeout, and standbys that could miss a raise.
+  const bool raises = options_.max_timeout.count() > 0 && next.longest > stored.longest;
+  if (raises) {  // This keeps the safe wait at its old value, and fails any earlier confirmation.
+    changes.push_back({std::string(kCasSafeWaitKey), seen.safe_wait_version, seen.lineage,
+                       safe_wait_text(*safe)});
+  }
+  if (std::string text = root_text(next); text != seen.text || update.always_writes) {
+    changes.push_back({std::string(kCasRootKey), seen.version, seen.lineage, std::move(text)});
+  }
+  // The ancestry that was read says nothing about a generation that this change begins.
+  const bool is_stored = exists && next.generation == located->root.generation;
+  if (!is_stored) {
+    next.ancestry = {};
+  }
+  write_all_for(update, std::move(changes), [=, this] {
+    keep(next, safe->wait, is_stored || seen.lineage.timeline == 0, read_at);
+    if (raises && update.reports_raise) {
+      options_.on_raise(stored.longest);
+    }
+    update.handler({});
+  });
+}
+
+void CasCatalog::write_all_for(const Update& update, std::deque<CasWrite> changes,
+                               std::function<void()> then) {
+  if (changes.empty()) {
+    then();
+    return;
+  }
+  CasWrite first = std::move(changes.front());
+  changes.pop_front();
+  store_.write(std::move(first), [this, update, changes = std::move(changes),
+                                  then = std::move(then)](const Result<CasWritten>& written) {
+    if (!written) {
+      update.handler(std::unexpected(written.error()));
+    } else if (*written) {
+      write_all_for(update, changes, then);
+    } else if (may_retry(update.began)) {
+      update_root(update);
+    } else {
+      update.handler(std::unexpected(contended_error()));
+    }
+  });
 }
 
 void CasCatalog::catch_up(std::uint64_t generation, Handler<void> handler) {
@@ -225,11 +263,11 @@ void CasCatalog::catch_up(std::uint64_t generation, Handler<void> handler) {
       return;
     }
     // Only PostgreSQL has timelines.
-    handler(fail(
-        Errc::store_damaged,
-        std::string("its root key was lost or replaced, and is older than its locks; ") +
-            (root_->timeline > 0 ? "run dex-lock restored"
-                                 : "stop all clients, and see docs/kubernetes.md or docs/s3.md")));
+    handler(fail(Errc::store_damaged,
+                 std::string("its root key was lost or replaced, and is older than its locks; ") +
+                     (root_->lineage.timeline > 0
+                          ? "run dex-lock restored"
+                          : "stop all clients, and see docs/kubernetes.md or docs/s3.md")));
   });
 }
 
@@ -246,10 +284,11 @@ void CasCatalog::await_standbys(Handler<void> handler) {
 std::optional<CasCatalog::Shard> CasCatalog::usable_shard(
     const CasRoot& root, const std::string& key, const CasRead& seen,
     const Handler<std::optional<Shard>>& handler) {
-  auto shard = seen.version.empty() ? std::optional(RegistryShard{}) : parse_shard(seen.text);
+  const RegistryShard absent{.is_closed = root.spans && key.starts_with(kCasRegistryPrefix)};
+  auto shard = seen.version.empty() ? std::optional(absent) : parse_shard(seen.text);
   if (!shard) {
     handler(foreign_key(key));
-  } else if (seen.timeline != root.timeline) {
+  } else if (seen.lineage != root.lineage) {
     distrust_root();
     handler(std::nullopt);
   } else if (shard->generation > root.generation) {
@@ -305,7 +344,7 @@ void CasCatalog::write_shard(const CasRoot& root, Shard shard, Handler<CasWritte
     return;
   }
   ++shard.content.serial;
-  store_.write({shard.key, shard.version, root.timeline, shard_text(shard.content)},
+  store_.write({shard.key, shard.version, root.lineage, shard_text(shard.content)},
                std::move(handler));
 }
 

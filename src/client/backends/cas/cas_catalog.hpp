@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "client/backends/cas/rules/registry.hpp"
+#include "client/backends/cas/rules/root_watch.hpp"
 #include "client/backends/cas/rules/safe_wait.hpp"
 #include "client/backends/cas/rules/store.hpp"
 #include "client/engine/reply_delay.hpp"
@@ -23,6 +25,7 @@ namespace dexlock {
 // A request that starts this long after a change of the root grants nothing on the old root.
 inline constexpr std::chrono::seconds kCachedRootsExpire{15};
 
+[[nodiscard]] std::chrono::milliseconds stored_wall_time(const Runtime& runtime);
 [[nodiscard]] Error contended_error();
 [[nodiscard]] Error full_registry_error(bool can_upgrade);
 [[nodiscard]] std::string registry_remedy(bool can_upgrade);
@@ -37,9 +40,10 @@ class CasCatalog {
     bool may_create = true;
     // This receives the previous wait after a failover when this client has raised it.
     std::function<void(std::chrono::milliseconds)> on_raise;
+    std::function<void()> on_root;  // This is called whenever root() has been read or written.
   };
-  // A client that reads leaves the root alone. One that writes first stores a new generation, and
-  // one that holds locks also stores its max_timeout.
+  // A client that reads leaves the root alone. One that writes first stores a new generation or the
+  // end of a wait, and one that holds locks also stores its max_timeout.
   enum class Use { read, write, hold };
   struct Shard {
     RegistryShard content;  // This is converted to the root's generation.
@@ -49,8 +53,13 @@ class CasCatalog {
   template <class T>
   using Handler = CasStore::Handler<T>;
 
-  CasCatalog(Runtime& runtime, CasStore& store, ReplyDelay& delay, Options options)
-      : runtime_(runtime), store_(store), delay_(delay), options_(std::move(options)) {}
+  CasCatalog(Runtime& runtime, CasStore& store, ReplyDelay& delay, RootWatch& watch,
+             Options options)
+      : runtime_(runtime),
+        store_(store),
+        delay_(delay),
+        watch_(watch),
+        options_(std::move(options)) {}
 
   // This is empty until the root has been read, and if the store has none.
   [[nodiscard]] const std::optional<CasRoot>& root() const { return root_; }
@@ -82,7 +91,7 @@ class CasCatalog {
   // Cancels a lowering, and raises the wait after a failover without calling `on_raise`.
   void raise_wait(std::chrono::milliseconds least, Handler<void> handler);
 
-  // These use the generation and the timeline of `root`, and return nothing if the store has moved
+  // These use the generation and the lineage of `root`, and return nothing if the store has moved
   // on or another client has changed the shard.
   void read_shard(const CasRoot& root, const std::string& key,
                   Handler<std::optional<Shard>> handler);
@@ -109,27 +118,36 @@ class CasCatalog {
     bool always_writes = false;
     bool reports_raise = true;
   };
+  // A read of the root began at this time.
+  struct ReadTime {
+    SteadyTime steady;
+    Instant instant;
+  };
 
   [[nodiscard]] bool is_fresh(Use use, SteadyTime as_of) const;
   void refresh_for_waiting();
   void update_root(Update update);
-  // Calls `then` if the write succeeds. Otherwise the update fails or starts over.
-  void write_for(const Update& update, CasWrite change, std::function<void()> then);
+  void apply_update(const Update& update, const CasRead& seen, ReadTime read_at);
+  // Makes the writes in order, and then calls `then`. Otherwise the update fails or starts over.
+  void write_all_for(const Update& update, std::deque<CasWrite> changes,
+                     std::function<void()> then);
   // Returns nothing if it has passed the outcome to `handler` instead.
   [[nodiscard]] std::optional<Shard> usable_shard(const CasRoot& root, const std::string& key,
                                                   const CasRead& seen,
                                                   const Handler<std::optional<Shard>>& handler);
   [[nodiscard]] Result<std::optional<CasRoot>> root_in(const CasRead& seen) const;
-  void keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored, SteadyTime read_at);
+  [[nodiscard]] CasRoot new_root(const CasLineage& lineage) const;
+  void keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored, ReadTime read_at);
 
   Runtime& runtime_;
   CasStore& store_;
   ReplyDelay& delay_;
+  RootWatch& watch_;
   Options options_;
   std::optional<CasRoot> root_;
   std::chrono::milliseconds safe_wait_{};
   SteadyTime trusted_until_ = SteadyTime::min();
-  bool is_stored_ = false;  // Otherwise root_ is only derived for a new timeline.
+  bool is_stored_ = false;  // Otherwise a write has to store the root or its origin first.
   bool is_root_unused_ = true;
   std::vector<Refresh> refreshing_;
 };

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "client/backends/cas/rules/root_watch.hpp"
 #include "client/backends/cas/rules/store.hpp"
 #include "client/backends/cas/rules/stored_lock.hpp"
 #include "client/backends/cas/slow_spell.hpp"
@@ -55,6 +56,7 @@ class CasClient {
   }
 
   std::string mailbox;
+  RootWatch root_watch;
   SlowSpell slowness;
   SteadyTime written_at;  // The latest write of any key ended at this time.
   std::chrono::nanoseconds write_took{};
@@ -68,6 +70,7 @@ class CasClient {
   };
   std::map<std::string, Renewal> slow_renewals;
   bool has_seen_group = false;  // From then on, it does not recreate a table or a root.
+  bool takes_locks = false;     // The client has asked for a lease, or has renewed one.
   bool has_waited = false;      // The client has sent a ticket.
   bool is_far_back = false;     // The client is waiting, and is near the front of no queue.
   bool only_observes = false;   // The client is watching a lock, and is waiting for none.

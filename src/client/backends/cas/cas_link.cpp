@@ -27,6 +27,7 @@ class CasLink final : public Link {
         client_(CasClient::of(options_.shared)) {
     if (client_->mailbox.empty()) {
       client_->mailbox = std::string(runtime.new_client_id().text);
+      client_->root_watch.drift_ppm = runtime.drift_ppm();
     }
   }
   ~CasLink() override { close(); }
@@ -42,12 +43,14 @@ class CasLink final : public Link {
         std::make_unique<TimedCasStore>(runtime_, *client_, std::move(*store), timing_handlers());
     store_->set_role(client_->role());
     catalog_.emplace(
-        runtime_, *store_, *handlers_.call_delay,
+        runtime_, *store_, *handlers_.call_delay, client_->root_watch,
         CasCatalog::Options{options_.max_timeout,
                             !options_.looks && !options_.must_exist && !client_->has_seen_group,
-                            [this](std::chrono::milliseconds from) { report_raise(from); }});
+                            [this](std::chrono::milliseconds from) { report_raise(from); },
+                            [this] { wait_->join(); }});
     confirmation_.emplace(runtime_, *store_, *catalog_);
-    place_.emplace(runtime_, *store_, *catalog_, *confirmation_, *client_, options_.shown,
+    spans_.emplace(runtime_, *catalog_, client_->root_watch, options_.link_state);
+    place_.emplace(runtime_, *store_, *catalog_, *confirmation_, *spans_, *client_, options_.shown,
                    options_.max_timeout, options_.capabilities, options_.wording);
     locks_.emplace(*place_);
     wait_.emplace(*place_);
@@ -71,6 +74,7 @@ class CasLink final : public Link {
     wait_.reset();
     locks_.reset();
     place_.reset();
+    spans_.reset();
     confirmation_.reset();
     catalog_.reset();
   }
@@ -80,10 +84,11 @@ class CasLink final : public Link {
     if (is_member(where)) {
       client_->has_seen_group = true;
       client_->has_waited |= std::holds_alternative<Post>(request);
-      locks_->ask(name, request, posted_reply(std::move(handler)));
-      if (asks_for_lease(request)) {
+      if ((asks_for_lease(request) || std::holds_alternative<Heartbeat>(request)) &&
+          !std::exchange(client_->takes_locks, true)) {
         wait_->join();
       }
+      locks_->ask(name, request, posted_reply(std::move(handler)));
     } else {
       posted_reply(std::move(handler))(not_member());
     }
@@ -122,6 +127,15 @@ class CasLink final : public Link {
   [[nodiscard]] std::string why_blocked() const override {
     const std::string why = wait_ ? wait_->text() : "";
     return why.empty() ? why : options_.shown + ": " + why;
+  }
+
+  std::string announce_span(std::chrono::milliseconds span) override {
+    if (!catalog_ || !catalog_->root() || is_in_use(*catalog_->root(), span) ||
+        catalog_->root()->spans->state == SpansInUse::State::growing) {
+      return {};
+    }
+    spans_->raise(span, [](const Result<void>&) {});
+    return named(spans_->refusal()).text;
   }
 
   [[nodiscard]] FailoverSettings failover_settings() const override {
@@ -319,6 +333,7 @@ class CasLink final : public Link {
   std::unique_ptr<TimedCasStore> store_;
   std::optional<CasCatalog> catalog_;
   std::optional<WaitConfirmation> confirmation_;
+  std::optional<SpanRaise> spans_;
   std::optional<CasPlace> place_;
   std::optional<CasLocks> locks_;
   std::optional<FailoverWait> wait_;

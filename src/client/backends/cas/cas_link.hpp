@@ -26,6 +26,7 @@ struct CasLinkOptions {
   std::function<Result<std::unique_ptr<CasStore>>()> make_store;
   std::any* shared = nullptr;  // This is ServerLinkUse::shared.
   std::function<void(const std::string&)> on_warning = {};
+  StatePath link_state = {};  // See ServerLinkUse.
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_cas_link(Runtime& runtime, CasLinkOptions options,

@@ -10,6 +10,7 @@
 #include "client/backends/cas/cas_moves.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -76,11 +77,6 @@ CasCatalog::Use use_of(const Request& request) {
 
 }  // namespace
 
-std::chrono::milliseconds CasPlace::wall_time() const {
-  const auto now = runtime.wall_now().time_since_epoch();
-  return std::max(std::chrono::floor<std::chrono::milliseconds>(now), std::chrono::milliseconds(0));
-}
-
 Fault CasPlace::fault_of(const Error& error) const {
   const FaultKind kind = must_correct(error.code)            ? FaultKind::denied
                          : error.code == Errc::store_damaged ? FaultKind::corrupt
@@ -98,6 +94,10 @@ bool CasPlace::is_member(const Where& where) const {
 }
 
 std::chrono::milliseconds CasPlace::quiet_time(const StoredLock& lock) const {
+  const Record& record = lock.durable.value;
+  if (!record.is_free() && std::ranges::all_of(record.holders, is_stand_in)) {
+    return wall_time();
+  }
   return std::max(wall_time() - lock.active_at, std::chrono::milliseconds(0));
 }
 
@@ -187,7 +187,7 @@ void CasLock::write_deferred(Post post) {
 void CasLock::attempt() {
   if (batch_.empty()) {
     conflicts_ = 0;
-    has_awaited_standbys_ = false;
+    has_awaited_standbys_ = has_raised_spans_ = false;
     use_ = CasCatalog::Use::read;
     batch_began_ = place_.runtime.steady_now();
   }
@@ -233,7 +233,7 @@ void CasLock::start_from_cache() {
   shard_.reset();
   const auto early = std::exchange(early_read_, std::nullopt);
   bool is_absent = known_ && known_->version.empty();
-  if (early && !known_ && early->timeline == root_.timeline) {
+  if (early && !known_ && early->lineage == root_.lineage) {
     is_absent = early->version.empty();
     if (auto lock = parse_stored_lock(early->text);
         lock && lock->generation <= root_.generation && !stands_in_for_mark(*lock)) {
@@ -291,7 +291,7 @@ void CasLock::load() {
                " is damaged or was written by a newer version; upgrade "
                "dex-lock on this host, and delete that key only if no client has a newer version" +
                (place_.capabilities.revives_deleted_keys ? " and all clients are stopped" : "")});
-    } else if (seen->timeline != root_.timeline) {
+    } else if (seen->lineage != root_.lineage) {
       place_.catalog.distrust_root();
       retry();
     } else if (lock && lock->generation > root_.generation) {
@@ -374,6 +374,12 @@ CasLock::Plan CasLock::plan_batch() {
       plan.replies.emplace_back(place_.fault_of(place_.confirmation.refusal()));
       continue;
     }
+    if (const auto span = leased_span(plan.next, asked.request);
+        !is_in_use(root_, span) && (span <= place_.max_timeout || asked.renews())) {
+      plan.new_span = std::max(plan.new_span, span);
+      plan.replies.emplace_back(place_.fault_of(place_.spans.refusal()));
+      continue;
+    }
     if (const auto* post = std::get_if<Post>(&asked.request)) {
       context.defers_tickets && !post->remove ? tickets_.defer(*post)
                                               : tickets_.forget(post->ticket.claim.client);
@@ -404,9 +410,22 @@ bool CasLock::awaits_safe_wait() {
   return true;
 }
 
+// Returns true if the batch starts over later.
+bool CasLock::raises_spans(std::chrono::milliseconds span) {
+  // A request with a longer span may join the batch after a raise that has succeeded.
+  const bool needs_no_wait = root_.spans->state == SpansInUse::State::growing;
+  if (std::exchange(has_raised_spans_, true) && !needs_no_wait) {
+    return false;
+  }
+  place_.spans.raise(
+      span, [this](const Result<void>& done) { done ? attempt() : give_up(done.error()); });
+  return true;
+}
+
 void CasLock::evaluate(bool is_fresh) {
   Plan plan = plan_batch();
-  if (plan.exceeds_safe_wait && awaits_safe_wait()) {
+  if ((plan.exceeds_safe_wait && awaits_safe_wait()) ||
+      (plan.new_span.count() > 0 && raises_spans(plan.new_span))) {
     return;
   }
   // Every registration has bounds of its own, and prune clears them. If the key has the same bounds
@@ -444,7 +463,7 @@ bool CasLock::wants_lease() const {
 // The registry is read while the placeholder exists. It then covers every earlier record of this
 // lock, including one that was created and deleted since the key was found absent.
 void CasLock::create_placeholder() {
-  place_.store.write({key_, "", root_.timeline, std::string(kPlaceholderText)},
+  place_.store.write({key_, "", root_.lineage, std::string(kPlaceholderText)},
                      [this](const Result<CasWritten>& written) {
                        if (proceeds(written)) {
                          resolve(**written);
@@ -453,7 +472,7 @@ void CasLock::create_placeholder() {
 }
 
 void CasLock::establish() {
-  place_.store.write({key_, known_->version, root_.timeline, stored_lock_text(known_->lock)},
+  place_.store.write({key_, known_->version, root_.lineage, stored_lock_text(known_->lock)},
                      [this](const Result<CasWritten>& written) {
                        if (proceeds(written)) {
                          known_->version = **written;
@@ -467,7 +486,7 @@ void CasLock::establish() {
 void CasLock::interrupt_pruning() {
   known_->lock.registered = {};
   ++known_->lock.serial;
-  place_.store.write({key_, known_->version, root_.timeline, stored_lock_text(known_->lock)},
+  place_.store.write({key_, known_->version, root_.lineage, stored_lock_text(known_->lock)},
                      [this](const Result<CasWritten>& written) {
                        if (proceeds(written)) {
                          known_->version = **written;
@@ -519,7 +538,7 @@ void CasLock::write(Plan&& plan) {
   plan.next.news += news ? 1 : 0;
   CasWrite change{.key = key_,
                   .version = known_->version,
-                  .timeline = root_.timeline,
+                  .lineage = root_.lineage,
                   .text = stored_lock_text(plan.next),
                   .holder = holders_text(plan.next.durable.value),
                   .mailboxes = mailboxes_of(known_->lock, plan.next),
@@ -592,7 +611,7 @@ std::chrono::milliseconds CasLock::unchecked_span() const {
   }
   for (const Holder& holder : known_->lock.durable.value->holders) {
     const auto span = span_of(holder.terms);
-    if (span <= place_.client.longest_written_span && holder.client.text != kStandInClient &&
+    if (span <= place_.client.longest_written_span && !is_stand_in(holder) &&
         known_->lock.beats.find(holder.token) == known_->lock.beats.end() &&
         !place_.client.has_confirmed_hold(key_, holder.token)) {
       longest = std::max(longest, span);
@@ -603,7 +622,7 @@ std::chrono::milliseconds CasLock::unchecked_span() const {
 
 // The safe wait of a later generation says nothing about the failover that began that generation.
 bool CasLock::is_covered(std::chrono::milliseconds span) const {
-  return span <= place_.catalog.safe_wait() &&
+  return span <= place_.catalog.safe_wait() && is_in_use(*place_.catalog.root(), span) &&
          place_.catalog.root()->intact_since() <= root_.generation;
 }
 
@@ -621,6 +640,9 @@ void CasLock::cover(Plan&& plan) {
           give_up(done.error());
         } else if (is_covered(span)) {
           conclude(std::move(plan));
+        } else if (!is_in_use(*place_.catalog.root(), span)) {
+          place_.spans.raise(span, [](const Result<void>&) {});
+          give_up(place_.spans.refusal());
         } else {
           place_.confirmation.confirm({});
           give_up(place_.confirmation.refusal());

@@ -15,6 +15,7 @@
 #include "client/backends/cas/cas_client.hpp"
 #include "client/backends/cas/rules/cas_acceptor.hpp"
 #include "client/backends/cas/rules/replication_proof.hpp"
+#include "client/backends/cas/span_raise.hpp"
 #include "client/backends/cas/ticket_backoff.hpp"
 #include "client/backends/cas/wait_confirmation.hpp"
 #include "client/engine/link.hpp"
@@ -27,6 +28,7 @@ struct CasPlace {
   CasStore& store;
   CasCatalog& catalog;
   WaitConfirmation& confirmation;
+  SpanRaise& spans;
   CasClient& client;
   std::string shown;
   std::chrono::milliseconds max_timeout{};
@@ -34,11 +36,11 @@ struct CasPlace {
   StoreWording wording;
   Epoch epoch{1};  // The link serves only the epoch that it has reported to its owner.
 
-  [[nodiscard]] std::chrono::milliseconds wall_time() const;
+  [[nodiscard]] std::chrono::milliseconds wall_time() const { return stored_wall_time(runtime); }
   [[nodiscard]] Fault fault_of(const Error& error) const;
   // Returns true if the latest root that was read has this group, and the link serves this epoch.
   [[nodiscard]] bool is_member(const Where& where) const;
-  // Returns for how long the lock has been unused.
+  // Returns for how long the holders have been silent. A stand-in has never sent anything.
   [[nodiscard]] std::chrono::milliseconds quiet_time(const StoredLock& lock) const;
 };
 
@@ -81,9 +83,10 @@ class CasLock {
     StoredLock next;
     std::vector<Reply> replies;
     CasAcceptor::Effects effects;
-    std::vector<FencingToken> held;   // The replies grant or renew these tokens.
-    bool exceeds_safe_wait = false;   // A request was refused for that reason.
-    bool is_unchecked_lease = false;  // CasClient::unchecked_leases counts this plan's write.
+    std::vector<FencingToken> held;        // The replies grant or renew these tokens.
+    bool exceeds_safe_wait = false;        // A request was refused for that reason.
+    std::chrono::milliseconds new_span{};  // A request was refused because this span is not in use.
+    bool is_unchecked_lease = false;       // CasClient::unchecked_leases counts this plan's write.
   };
 
   [[nodiscard]] SteadyTime root_time_of(const Request& request);
@@ -99,6 +102,7 @@ class CasLock {
   [[nodiscard]] bool exceeds_safe_wait(const StoredLock& lock, const Asked& asked) const;
   [[nodiscard]] Plan plan_batch();
   [[nodiscard]] bool awaits_safe_wait();
+  [[nodiscard]] bool raises_spans(std::chrono::milliseconds span);
   void evaluate(bool is_fresh);
   [[nodiscard]] bool wants_lease() const;
   void create_placeholder();
@@ -130,6 +134,7 @@ class CasLock {
   CasRoot root_;                                 // The current attempt uses this root.
   std::chrono::milliseconds safe_wait_{};        // This was read with root_.
   bool has_awaited_standbys_ = false;            // A batch waits for them only once.
+  bool has_raised_spans_ = false;                // It also tries this only once.
   std::optional<Known> known_;
   std::optional<CasRead> early_read_;
   std::optional<CasCatalog::Shard> shard_;  // The current attempt has read this without an entry.

@@ -18,7 +18,7 @@ void rewrite_registry_entry(const CasPlace& place, MovingLock lock, CasCatalog::
   lock.stored.registered = {};
   ++lock.stored.serial;
   place.store.write(
-      {lock.key, lock.version, lock.root.timeline, stored_lock_text(lock.stored)},
+      {lock.key, lock.version, lock.root.lineage, stored_lock_text(lock.stored)},
       [&place, lock, shard = std::move(shard), handler](const Result<CasWritten>& written) {
         if (written && *written) {
           place.catalog.write_shard(lock.root, shard, handler);

@@ -75,7 +75,7 @@ class CasPageReader : public std::enable_shared_from_this<CasPageReader> {
 
   // Returns null wherever CasLock would read the root or the registry, or would report damage.
   std::shared_ptr<const State> state_in(const CasRead& value) {
-    if (!root_ || value.timeline != root_->timeline || bytes_ >= kCasPageBytes) {
+    if (!root_ || value.lineage != root_->lineage || bytes_ >= kCasPageBytes) {
       return nullptr;
     }
     auto lock = parse_stored_lock(value.text);

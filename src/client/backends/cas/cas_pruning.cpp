@@ -19,17 +19,17 @@ class CasRemoval {
     TRY(read_shards());
     TRY(read_own_keys());
     TRY(write_each([this](const Lock& lock) {
-      return CasWrite{lock.key, lock.version, root_.timeline, lock.marked_text};
+      return CasWrite{lock.key, lock.version, root_.lineage, lock.marked_text};
     }));
     for (auto& [key, shard] : shards_) {
       TRY(unregister(std::move(shard)));
     }
     TRY(write_each([this](const Lock& lock) {
       return CasWrite{lock.own_version.empty() ? "" : lock.place.own_key, lock.own_version,
-                      root_.timeline, std::nullopt};
+                      root_.lineage, std::nullopt};
     }));
     for (const Lock& lock : locks_) {
-      deletions_.push_back({lock.key, lock.version, root_.timeline, std::nullopt});
+      deletions_.push_back({lock.key, lock.version, root_.lineage, std::nullopt});
     }
     TRY_ASSIGN(const auto deleted, store_.write_all(deletions_));
     const auto succeeded = [](const CasWritten& written) { return written.has_value(); };
@@ -58,7 +58,7 @@ class CasRemoval {
     for (std::size_t at = 0; at < keys.size(); ++at) {
       // A placeholder has no state. If a client is still creating the lock, it starts over.
       if (values[at].text == kPlaceholderText) {
-        deletions_.push_back({keys[at], values[at].version, root_.timeline, std::nullopt});
+        deletions_.push_back({keys[at], values[at].version, root_.lineage, std::nullopt});
       }
       auto stored = parse_stored_lock(values[at].text);
       if (!stored || stored->generation > root_.generation) {

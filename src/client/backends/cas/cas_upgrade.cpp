@@ -1,102 +1,20 @@
 #include "client/backends/cas/cas_upgrade.hpp"
 
 #include <algorithm>
-#include <set>
+#include <ranges>
 #include <utility>
 
 #include "base/try.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
-#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
-
-// A hold stands in the way if two searches, this far apart, both find it.
-constexpr std::chrono::seconds kHoldSearchPause{1};
-// A holder counts as dead once it has been silent for its span and this margin for wall clocks.
-constexpr std::chrono::minutes kDeadHolderMargin{1};
-
-// Each hold has the name of its lock, and its token or the key of its renewed reservation.
-using HoldSet = std::set<std::pair<std::string, std::string>>;
 
 std::unexpected<Error> upgrade_interrupted() {
   return fail(Errc::store_busy,
               "the upgrade has not finished, because of a failover, a second upgrade or too many "
               "new lock names; run the command again");
-}
-
-Result<HoldSet> find_live_holds(BlockingCas& store) {
-  HoldSet holds;
-  TRY(store.visit(kCasLockPrefix, [&](const std::string& name, const CasRead& seen) {
-    const auto lock = parse_stored_lock(seen.text);
-    if (!lock) {
-      return;
-    }
-    const auto now = store.runtime().wall_now();
-    const auto silence = now.time_since_epoch() - lock->active_at;
-    for (const Holder& holder : lock->durable.value->holders) {
-      if (holder.client.text != kStandInClient &&
-          silence < span_of(holder.terms) + kDeadHolderMargin) {
-        holds.emplace(name, std::to_string(holder.token.value));
-      }
-    }
-    for (const Reservation& reservation : lock->durable.value->reservations) {
-      if (reservation.renewal && !reservation.is_overdue(unix_time_of(now - kDeadHolderMargin))) {
-        holds.emplace(name, reservation.key);
-      }
-    }
-  }));
-  return holds;
-}
-
-// Fails as soon as a hold lasts. It succeeds when every hold from before `until` has ended.
-Result<void> check_no_hold_lasts(BlockingCas& store, SteadyTime until) {
-  HoldSet earlier;
-  for (bool is_last = false;;) {
-    const bool is_late = store.runtime().steady_now() >= until;
-    TRY_ASSIGN(auto holds, find_live_holds(store));
-    const auto lasts = [&earlier](const auto& hold) { return earlier.contains(hold); };
-    if (const auto found = std::ranges::find_if(holds, lasts); found != holds.end()) {
-      return fail(Errc::store_busy,
-                  "the table was not upgraded, because the lock " + found->first +
-                      " is held, and a holder before version 0.8.0 could not renew afterward; stop "
-                      "the holders that dex-lock list shows, or take the lock once if its holder "
-                      "is dead, then run the command again");
-    }
-    if (is_last || (is_late && holds.empty())) {
-      return {};
-    }
-    is_last = is_late;
-    earlier = std::move(holds);
-    TRY(store.pause(kHoldSearchPause));
-  }
-}
-
-// An older client that has cached the root can still get a lock after the announcement. The
-// announcement is then withdrawn, so that this holder can renew.
-Result<void> shut_out_older_clients(BlockingCas& store, CasRoot root) {
-  Runtime& runtime = store.runtime();
-  TRY(store.await_standbys());
-  Result<void> checked = check_no_hold_lasts(store, runtime.steady_now());
-  if (checked) {
-    const std::string id(runtime.new_client_id().text);
-    TRY_ASSIGN(root, store.change_root([id](CasRoot& next) {
-      next.upgrade = next.upgrade == kUpgradeDecided ? next.upgrade : id;
-    }));
-    // A client reads the root again before it forms a group.
-    const auto wait = root.active ? kCachedRootsExpire : std::chrono::seconds(0);
-    checked = check_no_hold_lasts(store, runtime.steady_now() + wait);
-  }
-  // This also withdraws the announcement of an earlier command that was killed.
-  const std::string outcome(checked ? kUpgradeDecided : "");
-  TRY_ASSIGN(root, store.change_root([announced = root.upgrade, outcome](CasRoot& next) {
-    if (next.upgrade == announced && announced != kUpgradeDecided) {
-      next.upgrade = outcome;
-    }
-  }));
-  TRY(checked);
-  return root.upgrade == kUpgradeDecided ? Result<void>() : upgrade_interrupted();
 }
 
 // Closes the shards, and moves their entries. Each write is safe while clients use the locks.
@@ -182,7 +100,7 @@ class RegistryConversion {
       const std::string& entry = places[at].entry;
       const auto own = parse_shard(values[at].text);
       if (values[at].version.empty()) {
-        found.creations.push_back({keys[at], "", root_.timeline,
+        found.creations.push_back({keys[at], "", root_.lineage,
                                    shard_text(own_registry(shard, shard_in(root_, {}), entry))});
       } else if (own &&
                  bounds_in(shard_in(root_, *own), entry).count >= bounds_in(shard, entry).count) {
@@ -198,21 +116,64 @@ class RegistryConversion {
   bool has_written_ = false;
 };
 
+// The registry covers every holder, even one whose key was deleted, but not the waiters.
+Result<std::chrono::milliseconds> longest_registered_span(BlockingCas& store) {
+  std::chrono::milliseconds longest{};
+  const auto note_shard = [&longest](const RegistryShard& shard) {
+    for (const LockBounds& bounds : shard.entries | std::views::values) {
+      longest = is_moved_mark(bounds.longest) ? longest : std::max(longest, bounds.longest);
+    }
+  };
+  // A ticket can become a holder during the search, so the locks are read first.
+  TRY(store.visit(kCasLockPrefix, [&longest](const std::string&, const CasRead& seen) {
+    longest = std::max(longest, longest_span(parse_stored_lock(seen.text).value_or(StoredLock{})));
+  }));
+  TRY_ASSIGN(const auto shards, store.stored_shards());
+  std::ranges::for_each(shards | std::views::values, note_shard);
+  TRY(store.visit(kCasEntryPrefix, [&note_shard](const std::string&, const CasRead& seen) {
+    note_shard(parse_shard(seen.text).value_or(RegistryShard{}));
+  }));
+  return longest;
+}
+
+// From the first write on, clients record their own spans. The search adds those of earlier leases.
+Result<void> record_spans_in_use(BlockingCas& store) {
+  Runtime& runtime = store.runtime();
+  const std::string id(runtime.new_client_id().text);
+  TRY_ASSIGN(CasRoot root, store.change_root([id](CasRoot& next) {
+    if (!is_upgraded(next)) {
+      next.upgrade = id;
+      next.spans = next.spans.value_or(SpansInUse{});
+    }
+  }));
+  // A client reads the root again before it forms a group.
+  TRY(store.pause(root.active ? kCachedRootsExpire : std::chrono::seconds(0)));
+  TRY_ASSIGN(const auto longest, longest_registered_span(store));
+  TRY_ASSIGN(root, store.change_root([id, longest, now = stored_wall_time(runtime)](CasRoot& next) {
+    if (next.upgrade == id) {
+      next.upgrade = kUpgradeDecided;
+      next.spans = {.longest = std::max(next.spans->longest, longest), .raised_at = now};
+    }
+  }));
+  return is_upgraded(root) ? Result<void>() : upgrade_interrupted();
+}
+
 }  // namespace
 
 Result<StoreUpgrade> upgrade_cas_table(BlockingCas& store) {
-  TRY_ASSIGN(auto root, store.root_for_writing());
-  const bool was_decided = root.upgrade == kUpgradeDecided;
-  if (!was_decided) {
-    TRY(shut_out_older_clients(store, root));
-    TRY_ASSIGN(root, store.root_for_writing());
-  }
+  TRY_ASSIGN(const auto root, store.root_for_writing());
+  TRY(store.await_standbys());
   TRY_ASSIGN(const bool has_converted, RegistryConversion(store, root).run());
+  if (!is_upgraded(root)) {
+    TRY(record_spans_in_use(store));
+  }
+  TRY_ASSIGN(std::string new_name, store.move_table());
   // This write also replicates those of an earlier command whose commit was not confirmed.
   TRY(store.store_root([](CasRoot&) {}));
   TRY_ASSIGN(const auto standbys, store.replication());
-  return StoreUpgrade{.has_changed = has_converted || !was_decided,
-                      .has_hidden_standbys = standbys == CasStore::Replication::unknown};
+  return StoreUpgrade{.has_changed = has_converted || !is_upgraded(root),
+                      .has_hidden_standbys = standbys == CasStore::Replication::unknown,
+                      .moved_to = std::move(new_name)};
 }
 
 bool are_all_closed(const std::map<std::string, RegistryShard>& shards) {

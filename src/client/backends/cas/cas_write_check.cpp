@@ -58,7 +58,7 @@ class CasWriteCheck : public std::enable_shared_from_this<CasWriteCheck> {
 
   void on_read(const CasRead& seen) {
     const bool update_was_ignored =
-        !seen.version.empty() && seen.version == key_.version && seen.timeline == key_.timeline;
+        !seen.version.empty() && seen.version == key_.version && seen.lineage == key_.lineage;
     key_ = seen;
     if (update_was_ignored) {
       finish(fail(Errc::not_permitted,
@@ -82,7 +82,7 @@ class CasWriteCheck : public std::enable_shared_from_this<CasWriteCheck> {
   // Each text is new, because Kubernetes does not store an update that changes nothing.
   void write(const std::string& version, const std::function<void(bool)>& then) {
     const SteadyTime began = place_.runtime.steady_now();
-    place_.store.write({kCasCheckKey, version, key_.timeline,
+    place_.store.write({kCasCheckKey, version, key_.lineage,
                         "dex-lock-check-1 " + std::to_string(place_.runtime.random_number())},
                        step<CasWritten>([this, began, then](const CasWritten& written) {
                          took_.time = place_.runtime.steady_now() - began;
@@ -98,7 +98,7 @@ class CasWriteCheck : public std::enable_shared_from_this<CasWriteCheck> {
       return;
     }
     place_.store.write(
-        {kCasCheckKey, key_.version, key_.timeline, std::nullopt},
+        {kCasCheckKey, key_.version, key_.lineage, std::nullopt},
         [handler = handler_, verdict](const Result<CasWritten>&) { handler(verdict); });
   }
 

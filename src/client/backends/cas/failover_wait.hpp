@@ -1,11 +1,11 @@
-// Estimates how much of the wait after a failover remains. The first client that waits stores its
-// wall-clock time in a key of its own. That time is only shown, and no grant depends on it.
+// Ends the wait after a failover once this client has sat it out, and estimates how much of it
+// remains. The client that will finish first says so in a key of its own. That wall-clock time is
+// only shown, and no grant depends on it.
 //
 // Threads: the event loop's. It must not be destroyed before the store.
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -15,9 +15,10 @@ namespace dexlock {
 
 class FailoverWait {
  public:
-  explicit FailoverWait(const CasPlace& place) : place_(place) {}
+  explicit FailoverWait(const CasPlace& place);
 
-  // Notes that this client wants a lock.
+  // Takes part in the wait if there is one, and if this client takes locks. Call this whenever
+  // either may have changed.
   void join();
   // Reads the start of the wait if there is one. It calls `then` even if that fails.
   void read(const std::function<void()>& then);
@@ -26,11 +27,14 @@ class FailoverWait {
 
  private:
   [[nodiscard]] bool is_blocked() const;
-  [[nodiscard]] std::chrono::milliseconds remaining() const;
+  [[nodiscard]] std::chrono::milliseconds stored_time_left() const;
+  [[nodiscard]] std::chrono::milliseconds own_time_left() const;
+  void publish();
 
   const CasPlace& place_;
   CasRead seen_;
-  std::uint64_t joined_ = 0;  // This is the generation of the latest wait that this client joined.
+  SteadyTime next_read_ = SteadyTime::min();
+  Timer end_;
 };
 
 }  // namespace dexlock

@@ -110,6 +110,10 @@ void TimedCasStore::check_table(const Handler<bool>& handler) {
   adapter_->check_table(timed(handler));
 }
 
+void TimedCasStore::move_table(const Handler<std::string>& handler) {
+  adapter_->move_table(timed(handler));
+}
+
 void TimedCasStore::set_role(Role role) {
   if (std::exchange(role_, role) != role) {
     adapter_->set_role(role);

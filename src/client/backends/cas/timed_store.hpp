@@ -35,6 +35,7 @@ class TimedCasStore final : public CasStore {
   void await_standbys(const Handler<Replication>& handler) override;
   void survey_standbys(const std::string& position, const Handler<StandbySurvey>& handler) override;
   void check_table(const Handler<bool>& handler) override;
+  void move_table(const Handler<std::string>& handler) override;
   void set_role(Role role) override;
   void prepare_for_writes() override { adapter_->prepare_for_writes(); }
   void read_with_root(const std::string& key,

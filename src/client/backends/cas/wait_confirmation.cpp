@@ -82,8 +82,8 @@ void WaitConfirmation::poll() {
       finish({});
       return;
     }
-    const std::string versions =
-        seen->version + ' ' + seen->safe_wait_version + ' ' + std::to_string(seen->timeline);
+    const std::string versions = seen->version + ' ' + seen->safe_wait_version + ' ' +
+                                 std::to_string(seen->lineage.timeline);
     if (std::exchange(surveyed_versions_, versions) != versions) {
       position_.clear();
     }
@@ -99,11 +99,12 @@ void WaitConfirmation::on_survey(const Snapshot& snapshot, const CasStore::Stand
   position_ = survey.position;
   const RaiseObstacle obstacle = raise_obstacle(root, safe, survey);
   if (safe.wait == root.longest) {
-    store(seen.safe_wait_version,
+    store(seen, seen.safe_wait_version,
           {safe.wait, safe.timeline, std::max(safe.standbys, survey.connected)}, std::nullopt);
   } else if (obstacle == RaiseObstacle::none ||
              (checked_by_operator_ == root.longest && obstacle != RaiseObstacle::lagging_standby)) {
-    store(seen.safe_wait_version, safe, SafeWait{root.longest, safe.timeline, survey.connected});
+    store(seen, seen.safe_wait_version, safe,
+          SafeWait{root.longest, safe.timeline, survey.connected});
   } else if (obstacle == RaiseObstacle::lagging_standby &&
              (runtime_.steady_now() + pause_ < began_ + kConfirmationLimit ||
               pause_ == kFirstConfirmationPause)) {
@@ -116,14 +117,14 @@ void WaitConfirmation::on_survey(const Snapshot& snapshot, const CasStore::Stand
 
 // A commit can be visible before a synchronous standby has it. The raise may be such a commit, so
 // an acknowledged write of the old value has to replicate it before `next` becomes visible.
-void WaitConfirmation::store(const std::string& version, const SafeWait& safe,
+void WaitConfirmation::store(const CasRead& seen, const std::string& version, const SafeWait& safe,
                              std::optional<SafeWait> next) {
-  store_.write({std::string(kCasSafeWaitKey), version, safe.timeline, safe_wait_text(safe)},
-               [this, next](const Result<CasWritten>& written) {
+  store_.write({std::string(kCasSafeWaitKey), version, seen.lineage, safe_wait_text(safe)},
+               [this, seen, next](const Result<CasWritten>& written) {
                  if (!written) {
                    finish(std::unexpected(written.error()));
                  } else if (*written) {
-                   next ? store(**written, *next, std::nullopt) : finish({});
+                   next ? store(seen, **written, *next, std::nullopt) : finish({});
                  } else if (catalog_.may_retry(began_)) {
                    poll();
                  } else {

@@ -41,7 +41,8 @@ class WaitConfirmation {
 
   void poll();
   void on_survey(const Snapshot& snapshot, const CasStore::StandbySurvey& survey);
-  void store(const std::string& version, const SafeWait& safe, std::optional<SafeWait> next);
+  void store(const CasRead& seen, const std::string& version, const SafeWait& safe,
+             std::optional<SafeWait> next);
   void finish(const Result<void>& result);
 
   Runtime& runtime_;

@@ -9,6 +9,7 @@
 #include "protocol/record/job_client.hpp"
 #include "protocol/record/longer_terms.hpp"
 #include "protocol/record/record.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -198,6 +199,15 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
   if (const auto* read = std::get_if<Read>(&request)) {
     return Answer{Verdict::state, shown_state(lock, read->long_queue)};
   }
+  if (const auto* prepare = std::get_if<Prepare>(&request)) {
+    effects.changed |= resume_holder(lock, prepare->own);
+  } else if (const auto* beat = std::get_if<Heartbeat>(&request)) {
+    effects.changed |= resume_holder(lock, beat->own);
+    if (const Holder* listed = lock.durable.value->find(beat->token);
+        listed != nullptr && is_stand_in(*listed)) {
+      return Answer{Verdict::gone, shown_state(lock)};
+    }
+  }
   if (const auto* accept = std::get_if<Accept>(&request);
       accept != nullptr && accept->ballot != lock.durable.accepted &&
       (!descends_from(lock.durable.value, accept->value) ||
@@ -281,8 +291,8 @@ std::vector<std::string> mailboxes_to_notify(const StoredLock& before, const Sto
 std::chrono::milliseconds leased_span(const StoredLock& lock, const Request& request) {
   const auto* beat = std::get_if<Heartbeat>(&request);
   const Holder* renewed = beat != nullptr ? lock.durable.value->find(beat->token) : nullptr;
-  return renewed != nullptr && renewed->client.text != kStandInClient ? span_of(renewed->terms)
-                                                                      : asked_span(lock, request);
+  return renewed != nullptr && !is_stand_in(*renewed) ? span_of(renewed->terms)
+                                                      : asked_span(lock, request);
 }
 
 bool asks_for_lease(const Request& request) {

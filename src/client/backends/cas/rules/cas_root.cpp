@@ -1,6 +1,7 @@
 #include "client/backends/cas/rules/cas_root.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/fields.hpp"
@@ -13,20 +14,15 @@ namespace {
 constexpr std::string_view kRootHeader = "dex-lock-root-1";
 constexpr std::string_view kExtendedRootHeader = "dex-lock-root-2";
 constexpr std::string_view kUpgradedRootHeader = "dex-lock-root-3";
+constexpr std::string_view kRootWithSpansHeader = "dex-lock-root-4";
 constexpr std::size_t kRootFields = 9;
 constexpr std::size_t kExtendedRootFields = 14;
 constexpr std::size_t kUpgradedRootFields = 15;
+constexpr std::size_t kRootWithSpansFields = 20;
+constexpr std::array<std::string_view, 3> kSpanStateWords{"growing", "fixed", "announced"};
 
 std::string_view or_dash(const std::string& text) {
   return text.empty() ? std::string_view("-") : text;
-}
-
-CasRoot advanced(CasRoot root, std::uint64_t generations) {
-  root.generation = std::min(root.generation + generations, kGenerationMax);
-  root.settled = false;
-  root.intact = 0;
-  root.lowering = {};
-  return root;
 }
 
 CasRoot advanced_without_loss(CasRoot root, std::uint64_t generations) {
@@ -49,37 +45,59 @@ bool read_root_extension(const Fields& part, CasRoot& root) {
   if (part[13] != "-") {
     root.lowering = {std::chrono::milliseconds(*lower), std::string(part[13])};
   }
-  if (part.size() == kUpgradedRootFields) {
+  if (part.size() >= kUpgradedRootFields) {
     root.upgrade = part[14];
   }
   return root.upgrade.empty() || is_id_text(root.upgrade);
 }
 
+std::optional<SpansInUse> read_spans_in_use(const Fields& part) {
+  using std::chrono::milliseconds;
+  const auto longest = parse_number(part[15], 2 * kSmallNumberMax);
+  const auto state = static_cast<SpansInUse::State>(std::ranges::find(kSpanStateWords, part[16]) -
+                                                    kSpanStateWords.begin());
+  const auto wanted = parse_number(part[18], 2 * kSmallNumberMax);
+  const auto raised_at = parse_number(part[19], INT64_MAX);
+  const bool is_announced = state == SpansInUse::State::announced;
+  if (!longest || state > SpansInUse::State::announced || !wanted || !raised_at ||
+      (is_announced && (!is_id_text(part[17]) || wanted < longest))) {
+    return std::nullopt;
+  }
+  return SpansInUse{milliseconds(*longest), state, std::string(is_announced ? part[17] : ""),
+                    milliseconds(*wanted), milliseconds(*raised_at)};
+}
+
 }  // namespace
 
 std::string root_text(const CasRoot& root) {
-  const bool is_upgraded = !root.upgrade.empty();
-  const bool is_extended = is_upgraded || root.epoch != Epoch{1} || root.lossless ||
+  const bool has_upgrade = !root.upgrade.empty();
+  const bool is_extended = has_upgrade || root.epoch != Epoch{1} || root.lossless ||
                            root.intact > 0 || !root.lowering.id.empty();
-  std::string text(is_upgraded   ? kUpgradedRootHeader
+  std::string text(root.spans    ? kRootWithSpansHeader
+                   : has_upgrade ? kUpgradedRootHeader
                    : is_extended ? kExtendedRootHeader
                                  : kRootHeader);
   append(text, ' ', root.incarnation, ' ', or_dash(root.group),
          root.active ? " active " : " forming ", root.generation,
-         root.settled ? " settled " : " waiting ", root.timeline, ' ', or_dash(root.system), ' ',
-         root.longest.count());
+         root.settled ? " settled " : " waiting ", root.lineage.timeline, ' ',
+         or_dash(root.lineage.system), ' ', root.longest.count());
   if (is_extended) {
     append(text, ' ', root.epoch.value, root.lossless ? " lossless " : " lossy ", root.intact, ' ',
            root.lowering.to.count(), ' ', or_dash(root.lowering.id));
   }
-  if (is_upgraded) {
+  if (has_upgrade) {
     append(text, ' ', root.upgrade);
+  }
+  if (const auto& spans = root.spans) {
+    append(text, ' ', spans->longest.count(), ' ',
+           kSpanStateWords.at(static_cast<std::size_t>(spans->state)), ' ',
+           or_dash(spans->announcement), ' ', spans->wanted.count(), ' ', spans->raised_at.count());
   }
   return text;
 }
 
 std::optional<CasRoot> parse_root(std::string_view text) {
-  const auto fields = split_fields(text, ' ', kUpgradedRootFields);
+  const auto fields = split_fields(text, ' ', kRootWithSpansFields);
   if (!fields || (fields->size() != kRootFields && fields->size() < kExtendedRootFields)) {
     return std::nullopt;
   }
@@ -96,8 +114,8 @@ std::optional<CasRoot> parse_root(std::string_view text) {
                .active = part[3] == "active",
                .generation = *generation,
                .settled = part[5] == "settled",
-               .timeline = static_cast<std::uint32_t>(*timeline),
-               .system = std::string(part[7] == "-" ? "" : part[7]),
+               .lineage = {static_cast<std::uint32_t>(*timeline),
+                           std::string(part[7] == "-" ? "" : part[7])},
                .longest = std::chrono::milliseconds(*longest)};
   // Every wait starts a generation. In the first one, a new lock has no token for a stand-in.
   if (root.generation == 1 && !root.settled) {
@@ -106,21 +124,31 @@ std::optional<CasRoot> parse_root(std::string_view text) {
   if (part.size() >= kExtendedRootFields && !read_root_extension(part, root)) {
     return std::nullopt;
   }
+  if (part.size() == kRootWithSpansFields) {
+    root.spans = read_spans_in_use(part);
+  }
   return root_text(root) == text ? std::optional(root) : std::nullopt;
 }
 
 // A skipped timeline counts too, because its own generation may have been lost with it.
-CasRoot root_for(CasRoot root, const CasRead& seen) {
-  if (seen.timeline == root.timeline && seen.system == root.system) {
+CasRoot root_for(CasRoot root, const CasLineage& seen) {
+  const CasLineage old = std::exchange(root.lineage, seen);
+  if (seen.timeline == old.timeline && seen.system == old.system) {
     return root;
   }
-  const std::uint32_t steps = seen.timeline > root.timeline ? seen.timeline - root.timeline : 1;
-  const bool is_promotion = seen.timeline > root.timeline && seen.system == root.system;
+  const std::uint32_t steps = seen.timeline > old.timeline ? seen.timeline - old.timeline : 1;
+  const bool is_promotion = seen.timeline > old.timeline && seen.system == old.system;
   const bool is_intact = root.lossless && is_promotion;
-  root.timeline = seen.timeline;
-  root.system = seen.system;
   return is_intact ? advanced_without_loss(std::move(root), steps)
-                   : advanced(std::move(root), steps);
+                   : after_loss(std::move(root), steps);
+}
+
+CasRoot after_loss(CasRoot root, std::uint64_t generations) {
+  root.generation = std::min(root.generation + generations, kGenerationMax);
+  root.settled = false;
+  root.intact = 0;
+  root.lowering = {};
+  return root;
 }
 
 CasRoot covering(CasRoot root, std::chrono::milliseconds max_timeout) {
@@ -136,6 +164,15 @@ bool covers(const CasRoot& root, std::chrono::milliseconds max_timeout) {
          (root.lowering.id.empty() || max_timeout <= root.lowering.to);
 }
 
+CasRoot lowered(CasRoot root) {
+  root.longest = root.lowering.to;
+  if (root.spans) {
+    root.spans->longest = std::min(root.spans->longest, root.longest);
+    root.spans->wanted = std::min(root.spans->wanted, root.longest);
+  }
+  return root;
+}
+
 // A client that finds a key of a later generation reads the root again, whatever its version is.
 CasRoot with_epoch(CasRoot root, Epoch least) {
   if (root.epoch >= least) {
@@ -143,15 +180,6 @@ CasRoot with_epoch(CasRoot root, Epoch least) {
   }
   root.epoch = least;
   return advanced_without_loss(std::move(root), 1);
-}
-
-// Assuming a loss is always safe, and it makes the root readable for version 0.3.0 again.
-CasRoot with_lossless_failover(CasRoot root, bool lossless) {
-  root.lossless = lossless;
-  if (!lossless && root.epoch == Epoch{1}) {
-    root.intact = 0;
-  }
-  return root;
 }
 
 CasRoot after_restore(CasRoot root, std::uint64_t above) {
@@ -162,7 +190,28 @@ CasRoot after_restore(CasRoot root, std::uint64_t above) {
   const std::uint64_t count = root.epoch == epoch ? count_of({above}) : 0;
   const std::uint64_t needed = std::max(count / kGenerationGap + 2, root.generation + 1);
   const std::uint64_t steps = needed - root.generation;
-  return advanced(std::move(root), steps);
+  return after_loss(std::move(root), steps);
+}
+
+bool is_in_use(const CasRoot& root, std::chrono::milliseconds span) {
+  return !root.spans || span <= root.spans->longest;
+}
+
+CasRoot with_span(CasRoot root, std::chrono::milliseconds span, std::string id,
+                  std::chrono::milliseconds wall_time) {
+  if (is_in_use(root, span)) {
+    return root;
+  }
+  SpansInUse& spans = *root.spans;
+  if (spans.state == SpansInUse::State::growing) {
+    spans = {.longest = span, .raised_at = wall_time};
+    return root;
+  }
+  if (std::exchange(spans.state, SpansInUse::State::announced) == SpansInUse::State::fixed) {
+    spans.announcement = std::move(id);
+  }
+  spans.wanted = std::max(spans.wanted, span);
+  return root;
 }
 
 std::uint64_t count_in(const CasRoot& root, std::uint64_t from, std::uint64_t count) {

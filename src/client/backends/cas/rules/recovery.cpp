@@ -7,7 +7,9 @@
 #include "base/fields.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/record/change.hpp"
 #include "protocol/record/record_text.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -57,24 +59,42 @@ void replace_record(StoredLock& lock, Record record, Epoch epoch) {
   ++lock.news;
 }
 
-void add_stand_in(Record& record, Epoch epoch, milliseconds span, std::string who) {
+// The stand-in lasts for `span`. Its claim time, which only a handover would use, has the part of
+// that which still applies once the root is settled.
+void add_stand_in(Record& record, Epoch epoch, milliseconds span, milliseconds own_span,
+                  std::string who) {
   const milliseconds lease = std::clamp(span, milliseconds(1), milliseconds(kSmallNumberMax));
-  record.holders = {{.token = make_token(epoch, record.count),
-                     .client = {std::string(kStandInClient)},
-                     .op = record.op,
-                     .terms = {.lease = lease,
-                               .stop = std::max(span - lease, milliseconds(0)),
-                               .claim = lease,
-                               .drift_ppm = kWideDriftPpm},
-                     .who = std::move(who)}};
+  record.holders.push_back({.token = make_token(epoch, record.count),
+                            .client = {std::string(kStandInClient)},
+                            .op = record.op,
+                            .terms = {.lease = lease,
+                                      .stop = std::max(span - lease, milliseconds(0)),
+                                      .claim = std::min(own_span, lease),
+                                      .drift_ppm = kWideDriftPpm},
+                            .who = std::move(who)});
+}
+
+// Returns the span for which a stand-in blocks its lock even under a settled root.
+milliseconds own_span_of(const Holder& stand_in) {
+  const Terms& terms = stand_in.terms;
+  return terms.claim < terms.lease ? terms.claim : span_of(terms);
+}
+
+// A suspended holder is a stand-in with the token, the operation ID and the timeouts of a holder.
+Holder suspended(Holder holder) {
+  holder.client = {std::string(kStandInClient)};
+  holder.terms.claim = {};
+  holder.ticket.reset();
+  store_as_exclusive(holder);
+  return holder;
 }
 
 std::uint64_t next_count(std::uint64_t count) { return std::min(count + 1, kTokenCountMax); }
 
 // Only PostgreSQL has timelines.
 std::string forgotten_holder_name(const CasRoot& root) {
-  return root.timeline > 0 ? "whoever held it before the database's failover or restore"
-                           : "whoever held it before the restore";
+  return root.lineage.timeline > 0 ? "whoever held it before the database's failover or restore"
+                                   : "whoever held it before the restore";
 }
 
 // The registry is converted in the same way, so renewals need no registration. The first change in
@@ -90,6 +110,96 @@ StoredLock with_its_holders(const CasRoot& root, StoredLock lock) {
     }
   }
   lock.generation = root.generation;
+  replace_record(lock, std::move(record), root.epoch);
+  return lock;
+}
+
+// After a promotion, no write of an earlier generation can follow, so the wait for the root covers
+// the listed holders too. After a restore, one may still renew under a root that it has cached.
+StoredLock with_stand_ins(const CasRoot& root, StoredLock lock) {
+  const bool is_promoted = lock.generation >= root.ancestry.promoted_since &&
+                           (!root.settled || lock.generation < root.ancestry.waited);
+  Record record = lock.durable.value;
+  const auto holders = std::exchange(record.holders, {});
+  record.count = next_count(count_in(root, lock.generation, record.count));
+  // After `dex-lock restored`, a client with a cached root may still renew or acquire the old
+  // record. Its write changes the serial, and with it the stand-in, so that observers start over.
+  record.op = OpId{op_prefix(root) + std::to_string(lock.serial)};
+  milliseconds span = root.longest;
+  milliseconds own_span{};
+  for (const Holder& holder : holders) {
+    span = std::max(span, span_of(holder.terms));
+    if (is_stand_in(holder)) {
+      own_span = std::max(own_span, own_span_of(holder));
+    } else if (is_promoted) {
+      record.holders.push_back(suspended(holder));
+    } else {
+      own_span = std::max(own_span, span_of(holder.terms));
+    }
+  }
+  if (!root.settled || !holders.empty()) {
+    // A fence hook needs the name of the real holder.
+    const bool names_holder = record.holders.empty() && !holders.empty();
+    add_stand_in(record, root.epoch, span, own_span,
+                 names_holder ? holders.back().who : forgotten_holder_name(root));
+  }
+  while (record.holders.size() > 1 && !can_be_read_back(record)) {
+    record.holders.erase(record.holders.begin());
+  }
+  record.capacity = record.holders.size() > 1 ? record.capacity : 1;
+  std::vector<PastHold> holds = lock.history.holds();
+  for (PastHold& hold : holds) {
+    const bool has_ended = hold.state == HoldState::holding && record.find(hold.token) == nullptr;
+    hold.state = has_ended ? HoldState::ended : hold.state;
+  }
+  lock.history = StoredHistory(holds);
+  lock.generation = root.generation;
+  lock.registered = {};
+  lock.beats.clear();
+  replace_record(lock, std::move(record), root.epoch);
+  return lock;
+}
+
+// Only a waiter would have evicted the stand-in for unknown holders, so only a waiter learns of it.
+void end_stand_in(const CasRoot& root, StoredLock& lock, Record& record, const Holder& stand_in) {
+  if (stand_in.who != forgotten_holder_name(root)) {
+    expire_holder(record, stand_in, lock.active_at);
+    lock.history.end(stand_in, record, lock.active_at);
+    return;
+  }
+  std::erase(record.holders, stand_in);
+  if (record.is_free()) {
+    record.capacity = 1;
+    if (!lock.queue.empty() && !is_unfenced(record.last)) {
+      record.last = {stand_in.token, stand_in.client, EndKind::expired, false, stand_in.who};
+    }
+  }
+}
+
+// Shortens each stand-in to its own span if the root is settled. Without a stand-in, the holders get
+// their mode back.
+StoredLock after_the_wait(const CasRoot& root, StoredLock lock) {
+  Record record = lock.durable.value;
+  for (const Holder& holder : lock.durable.value->holders) {
+    if (!root.settled || !is_stand_in(holder) || holder.terms.claim >= holder.terms.lease) {
+      continue;
+    }
+    if (const milliseconds own_span = holder.terms.claim; own_span.count() > 0) {
+      Terms& terms = std::ranges::find(record.holders, holder.token, &Holder::token)->terms;
+      terms.lease = own_span;
+      terms.stop = {};
+    } else {
+      end_stand_in(root, lock, record, holder);
+    }
+  }
+  if (!has_stand_in(record)) {
+    for (Holder& holder : record.holders) {
+      holder.mode = granted_mode(record, holder);
+      holder.weight = std::max(holder.weight, 1U);
+    }
+  }
+  lock.beats.erase_if([&](const auto& beat) { return record.find(beat.first) == nullptr; });
+  record.op = OpId{"gen" + std::to_string(root.generation) + 'w' + std::to_string(lock.serial)};
   replace_record(lock, std::move(record), root.epoch);
   return lock;
 }
@@ -113,10 +223,10 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
   // A client that saw the stand-in of this generation must not be offered its token.
   record.count = was_deleted || root.generation > 1 ? next_count(record.count) : record.count;
   if (!root.settled) {
-    add_stand_in(record, root.epoch, std::max(root.longest, bounds.longest),
+    add_stand_in(record, root.epoch, std::max(root.longest, bounds.longest), bounds.longest,
                  forgotten_holder_name(root));
   } else if (was_deleted && !moved) {
-    add_stand_in(record, root.epoch, bounds.longest,
+    add_stand_in(record, root.epoch, bounds.longest, std::max(bounds.longest, milliseconds(1)),
                  "whoever held it before its record was deleted");
   }
   // The ballot stays zero. This count depends on the floor, so a client must not save it as a
@@ -129,39 +239,34 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
 }
 
 StoredLock lock_in(const CasRoot& root, StoredLock lock) {
-  if (lock.generation >= root.generation) {
-    return lock;
+  if (lock.generation < root.intact_since()) {
+    lock = with_stand_ins(root, std::move(lock));
+  } else if (lock.generation < root.generation) {
+    lock = with_its_holders(root, std::move(lock));
   }
-  if (lock.generation >= root.intact_since()) {
-    return with_its_holders(root, std::move(lock));
+  const Record& record = lock.durable.value;
+  const auto is_outdated = [&](const Holder& holder) {
+    return is_stand_in(holder)
+               ? root.settled && holder.terms.claim < holder.terms.lease
+               : granted_mode(record, holder) != holder.mode && !has_stand_in(record);
+  };
+  return std::ranges::any_of(record.holders, is_outdated) ? after_the_wait(root, std::move(lock))
+                                                          : lock;
+}
+
+bool resume_holder(StoredLock& lock, const OwnGrant& own) {
+  const Holder* listed = lock.durable.value->find(own.grant);
+  if (listed == nullptr || !is_stand_in(*listed)) {
+    return false;
   }
   Record record = lock.durable.value;
-  const auto holders = std::exchange(record.holders, {});
-  record.count = next_count(count_in(root, lock.generation, record.count));
-  record.capacity = 1;
-  // After `dex-lock restored`, a client with a cached root may still renew or acquire the old
-  // record. Its write changes the serial, and with it the stand-in, so that observers start over.
-  record.op = OpId{op_prefix(root) + std::to_string(lock.serial)};
-  milliseconds span = root.settled ? milliseconds(0) : root.longest;
-  for (const Holder& holder : holders) {
-    span = std::max(span, span_of(holder.terms));
+  std::ranges::find(record.holders, own.grant.token, &Holder::token)->client = own.client;
+  record.op = OpId{"resumed" + std::to_string(own.grant.token.value)};
+  if (!can_be_read_back(record)) {
+    return false;
   }
-  if (!root.settled || !holders.empty()) {
-    // A fence hook needs the name of the real holder.
-    add_stand_in(record, root.epoch, span,
-                 holders.empty() ? forgotten_holder_name(root) : holders.back().who);
-  }
-  std::vector<PastHold> holds = lock.history.holds();
-  for (PastHold& hold : holds) {
-    hold.state = hold.state == HoldState::holding ? HoldState::ended : hold.state;
-  }
-  lock.history = StoredHistory(holds);
-  lock.generation = root.generation;
-  lock.registered = {};
-  lock.beats.clear();
-  lock.active_at = {};  // `run --try` waits out a holder that has been quiet for long.
-  replace_record(lock, std::move(record), root.epoch);
-  return lock;
+  replace_record(lock, std::move(record), Epoch{lock.durable.promised.epoch});
+  return true;
 }
 
 milliseconds span_of(const Terms& terms) { return std::max(terms.lease, terms.claim) + terms.stop; }
@@ -169,7 +274,7 @@ milliseconds span_of(const Terms& terms) { return std::max(terms.lease, terms.cl
 milliseconds longest_span(const StoredLock& lock) {
   milliseconds longest{};
   for (const Holder& holder : lock.durable.value->holders) {
-    if (holder.client.text != kStandInClient) {
+    if (!is_stand_in(holder)) {
       longest = std::max(longest, span_of(holder.terms));
     }
   }
@@ -181,7 +286,7 @@ milliseconds longest_span(const StoredLock& lock) {
 
 bool stands_in_for_mark(const StoredLock& lock) {
   return std::ranges::any_of(lock.durable.value->holders, [](const Holder& holder) {
-    return holder.client.text == kStandInClient && is_moved_mark(span_of(holder.terms));
+    return is_stand_in(holder) && is_moved_mark(span_of(holder.terms));
   });
 }
 
@@ -194,7 +299,7 @@ std::optional<LockBounds> missing_bounds(const StoredLock& lock) {
     needed.count = next_count(needed.count);
   }
   for (const Holder& holder : record.holders) {
-    if (holder.client.text != kStandInClient) {
+    if (!is_stand_in(holder)) {
       needed.longest = std::max(needed.longest, unmarked_span(span_of(holder.terms)));
     }
   }

@@ -1,6 +1,6 @@
 // What a lock is after its store has lost writes. A lock that may have an unknown holder gets a
 // stand-in, which is a holder that never renews. Clients evict it like any dead holder, so they
-// wait on their own clocks.
+// wait on their own clocks. After a promotion, each listed holder is suspended until it returns.
 //
 // Threads: pure functions.
 #pragma once
@@ -19,8 +19,11 @@ namespace dexlock {
 [[nodiscard]] StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
                                           const std::string& entry);
 
-// Converts a lock that may have been written in an earlier generation.
+// Converts a lock that may have been written in an earlier generation, or during a wait.
 [[nodiscard]] StoredLock lock_in(const CasRoot& root, StoredLock lock);
+
+// Lists a suspended holder as a real one again. Returns false if the lock has no such holder.
+[[nodiscard]] bool resume_holder(StoredLock& lock, const OwnGrant& own);
 
 // Returns how long another client may have to wait for a holder with these terms.
 [[nodiscard]] std::chrono::milliseconds span_of(const Terms& terms);

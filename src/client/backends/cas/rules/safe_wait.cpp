@@ -36,15 +36,15 @@ std::string safe_wait_text(const SafeWait& safe) {
 
 std::optional<SafeWait> safe_wait_in(const CasRoot& root, const CasRead& seen) {
   if (seen.safe_wait_version.empty()) {
-    return SafeWait{root.longest, seen.timeline};
+    return SafeWait{root.longest, seen.lineage.timeline};
   }
   const auto stored = parse_safe_wait(seen.safe_wait_text);
   if (!stored) {
     return std::nullopt;
   }
   // A failover has turned one of the standbys into the primary, so their number no longer applies.
-  return SafeWait{std::min(root.longest, stored->wait), seen.timeline,
-                  stored->timeline == seen.timeline ? stored->standbys : 0};
+  return SafeWait{std::min(root.longest, stored->wait), seen.lineage.timeline,
+                  stored->timeline == seen.lineage.timeline ? stored->standbys : 0};
 }
 
 RaiseObstacle raise_obstacle(const CasRoot& root, const SafeWait& safe,

@@ -24,24 +24,38 @@ namespace dexlock {
 
 inline constexpr std::string_view kCasRootKey = "root";
 inline constexpr std::string_view kCasSafeWaitKey = "safe-wait";
+inline constexpr std::string_view kCasOriginKey = "origin";
 inline constexpr std::string_view kCasRegistryPrefix = "registry/";
 inline constexpr std::string_view kCasEntryPrefix = "entry/";
 inline constexpr std::string_view kCasLockPrefix = "lock/";
 
+// This changes whenever the store may have lost writes. It is empty unless the store is PostgreSQL.
+struct CasLineage {
+  std::uint32_t timeline = 0;
+  std::string system = {};     // This is the system identifier.
+  std::uint32_t database = 0;  // These two are object identifiers.
+  std::uint32_t table = 0;
+  friend bool operator==(const CasLineage&, const CasLineage&) = default;
+};
+
 struct CasRead {
   std::string version;  // This is empty if the key is absent. A key never has a version twice.
   std::string text;
-  std::uint32_t timeline = 0;  // This changes whenever the store may have lost writes.
-  std::string system;          // This identifies the database. It is read only with the root key.
-  // A store with standbys reads kCasSafeWaitKey together with the root, in one snapshot.
+  CasLineage lineage = {};
+  // A store with a lineage reads the remaining fields together with the root, in one snapshot.
   std::string safe_wait_version = {};
   std::string safe_wait_text = {};
+  std::string origin_version = {};
+  std::string origin_text = {};
+  std::string database_name = {};  // This is in hexadecimal.
+  // The server has a database whose identifier and name are the second and third word of the origin.
+  bool has_original_database = false;
 };
 
 struct CasWrite {
   std::string key;
   std::string version;              // The key must have this version, or be absent if it is empty.
-  std::uint32_t timeline = 0;       // The store must be on this timeline.
+  CasLineage lineage;               // The store must have this lineage.
   std::optional<std::string> text;  // Without a text, the key is deleted.
   std::string holder = {};          // The store's own tools may show this.
   // These belong to the waiters at the head of the queue. A store whose watches select keys by
@@ -98,7 +112,7 @@ class CasStore {
                           const Handler<std::vector<CasRead>>& handler) {
     handler(fail(Errc::bad_argument, "this store cannot read several keys in one call"));
   }
-  // The changes have different keys and one timeline, and they all create, all update or all
+  // The changes have different keys and one lineage, and they all create, all update or all
   // delete. Each succeeds or loses its race by itself, and none notifies a mailbox.
   virtual void write_batch(const std::vector<CasWrite>& /*changes*/,
                            const Handler<std::vector<CasWritten>>& handler) {
@@ -154,6 +168,10 @@ class CasStore {
   // yet, but this user could create their table. It creates nothing, and may call `handler` at
   // once.
   virtual void check_table(const Handler<bool>& handler) { handler(true); }
+
+  // Moves the table out of a schema that it shares with the application. Returns its new name, or
+  // an empty text if it has stayed. The handler may be called from inside the call.
+  virtual void move_table(const Handler<std::string>& handler) { handler(std::string()); }
 
   // A `holder` has at least one lock to renew. A `waiter` has none, and has had to wait for one.
   // A `next_waiter` is a waiter that is near the front of a queue, or is not waiting now.

@@ -1,4 +1,5 @@
-// The stored wall-clock time at which the first client began to wait after a failover.
+// The stored wall-clock time at which the wait after a failover began. A witness, whose wait is
+// shorter than the root's, stores an earlier time.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,25 +15,31 @@
 
 namespace dexlock {
 
+inline constexpr const char* kCasWaitKey = "wait";
+
 [[nodiscard]] inline std::string wait_start_prefix(const CasRoot& root) {
   return "dex-lock-wait-1 " + std::to_string(root.generation) + ' ';
 }
 
 [[nodiscard]] inline std::string wait_start_text(const CasRoot& root,
-                                                 std::chrono::milliseconds now) {
-  return wait_start_prefix(root) + std::to_string(now.count());
+                                                 std::chrono::milliseconds began) {
+  return wait_start_prefix(root) + std::to_string(std::max<std::int64_t>(began.count(), 0));
+}
+
+// Returns the start of the latest wait in any generation, or zero.
+[[nodiscard]] inline std::chrono::milliseconds wait_start_in(std::string_view text) {
+  return std::chrono::milliseconds(
+      parse_number(text.substr(text.rfind(' ') + 1), INT64_MAX).value_or(0));
 }
 
 // Returns zero if no client has started to wait, or if that client should have finished by now.
 [[nodiscard]] inline std::chrono::milliseconds remaining_failover_wait(
     const CasRoot& root, std::string_view text, std::chrono::milliseconds now) {
   using std::chrono::milliseconds;
-  const std::string prefix = wait_start_prefix(root);
-  if (!text.starts_with(prefix)) {
+  if (!text.starts_with(wait_start_prefix(root))) {
     return {};
   }
-  const milliseconds began(parse_number(text.substr(prefix.size()), INT64_MAX).value_or(0));
-  return root.longest - std::clamp(now - began, milliseconds(0), root.longest);
+  return root.longest - std::clamp(now - wait_start_in(text), milliseconds(0), root.longest);
 }
 
 }  // namespace dexlock

@@ -10,6 +10,7 @@
 
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "client/backends/postgresql/plugin/pg_health.hpp"
+#include "client/backends/postgresql/plugin/pg_table.hpp"
 
 namespace dexlock {
 namespace {
@@ -24,18 +25,6 @@ constexpr const char* kPgSetup =
     "set_config('client_min_messages', 'warning', false) || "
     "set_config('default_transaction_isolation', 'read committed', false) || "
     "set_config('lock_timeout', '3s', false) END";
-
-// This column spares PgTable its search in the usual case, and makes the same choice. It is null if
-// the search path leads to another table than lock_schema does.
-std::string table_schema_column() {
-  return std::string(
-             ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT quote_ident(name) FROM "
-             "(SELECT name FROM unnest(current_schemas(false) || $2::text::name) "
-             "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') AND "
-             "quote_ident(name) IN (SELECT relnamespace::regnamespace::text FROM ") +
-         kPgLockTables +
-         ") ORDER BY place LIMIT 1) AS found WHERE $2::text IN ('', name::text)) END";
-}
 
 // Returns false if the login was canceled or the deadline has passed.
 bool await_pg_socket(const PGconn* connection, bool writes, int canceled,
@@ -89,7 +78,7 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
   const std::string process = std::to_string(PQbackendPID(raw));
   const std::array<const char*, 2> values{process.c_str(), lock_schema ? lock_schema->c_str() : ""};
   const std::string query =
-      std::string(kPgMark) + kPgSetup + (lock_schema ? table_schema_column() : "");
+      std::string(kPgMark) + kPgSetup + (lock_schema ? pg_table_schema_column() : "");
   bool is_open = PQsendQueryParams(raw, query.c_str(), lock_schema ? 2 : 1, nullptr, values.data(),
                                    nullptr, nullptr, 0) == 1;
   std::shared_ptr<PGresult> row;

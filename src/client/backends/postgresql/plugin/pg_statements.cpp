@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <cstdlib>
+#include <sstream>
 #include <string_view>
 #include <utility>
 
@@ -15,8 +15,16 @@ constexpr int kPgPageValues = 2500;
 constexpr int kPgPageBytes = 1'000'000;
 
 // The name of a WAL file starts with the timeline. The control file lags after a promotion.
-constexpr const char* kTimeline =
-    "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
+std::string lineage_sql(const std::string& table) {
+  return "(SELECT concat_ws(' ', left(pg_walfile_name(pg_current_wal_lsn()), 8), "
+         "(pg_control_system()).system_identifier, oid, " +
+         pg_literal(table) +
+         "::regclass::oid) FROM pg_catalog.pg_database WHERE datname = current_database())";
+}
+
+std::string hex_name_sql(const char* name) {
+  return fmt::format("encode(convert_to({}, 'UTF8'), 'hex')", name);
+}
 
 // Adds an element to the text of an array. The text must start as "{}".
 void append_element(std::string& array, std::string_view element) {
@@ -33,14 +41,23 @@ void append_element(std::string& array, std::string_view element) {
 
 }  // namespace
 
-// Besides checking the timeline, these conditions override three settings for one transaction:
+std::string pg_literal(std::string_view text) {
+  std::string literal = "E'";
+  for (const char c : text) {
+    literal.append(c == '\'' || c == '\\' ? 2 : 1, c);
+  }
+  return literal + '\'';
+}
+
+// Besides checking the lineage, these conditions override three settings for one transaction:
 // - Without a synchronous commit, a crash loses writes and keeps the timeline.
 // - Without warnings, a commit whose wait for the standby was cancelled would look replicated.
 // - Without a lock timeout, abandoned writes pile up behind a commit that waits for the standby.
 // Changing a setting is slow, so a direct connection sets the last two once, for its session.
 // A pooled one waits only briefly for a row, because the application needs the session too.
-std::string pg_write_conditions() {
-  return "starts_with(pg_walfile_name(pg_current_wal_lsn()), $2) AND "
+std::string pg_write_conditions(const std::string& table) {
+  return lineage_sql(table) +
+         " = $2 AND "
          "(current_setting('synchronous_commit') NOT IN ('off', 'local', 'remote_write') OR "
          "set_config('synchronous_commit', 'on', true) <> '') AND "
          "(current_setting('client_min_messages') = 'warning' OR "
@@ -49,19 +66,47 @@ std::string pg_write_conditions() {
          "'')";
 }
 
-std::string pg_wal_prefix(std::uint32_t timeline) { return fmt::format("{:08X}", timeline); }
+std::string pg_lineage_text(const CasLineage& lineage) {
+  return fmt::format("{:08X} {} {} {}", lineage.timeline, lineage.system, lineage.database,
+                     lineage.table);
+}
+
+CasLineage pg_lineage_in(const std::string& text) {
+  CasLineage lineage;
+  std::istringstream(text) >> std::hex >> lineage.timeline >> std::dec >> lineage.system >>
+      lineage.database >> lineage.table;
+  return lineage;
+}
 
 std::string pg_read_text(const std::string& table, bool is_root) {
-  const std::string columns = std::string("SELECT t.version, t.value, ") + kTimeline;
+  const std::string columns = "SELECT t.version, t.value, " + lineage_sql(table);
   const std::string source = " FROM (SELECT) AS one LEFT JOIN " + table + " AS t ON t.key = $1";
   if (!is_root) {
     return columns + source;
   }
-  return columns +
-         ", (SELECT system_identifier FROM pg_control_system()), s.version, s.value, e.version, "
-         "e.value" +
-         source + " LEFT JOIN " + table + " AS s ON s.key = '" + std::string(kCasSafeWaitKey) +
-         "' LEFT JOIN " + table + " AS e ON e.key = $2";
+  return fmt::format(
+      "{0}, s.version, s.value, o.version, o.value, {1}, EXISTS (SELECT FROM "
+      "pg_catalog.pg_database AS d WHERE d.oid::text = split_part(o.value, ' ', 2) AND {2} = "
+      "split_part(o.value, ' ', 3)), e.version, e.value{3} LEFT JOIN {4} AS s ON s.key = '{5}' "
+      "LEFT JOIN {4} AS o ON o.key = '{6}' LEFT JOIN {4} AS e ON e.key = $2",
+      columns, hex_name_sql("current_database()"), hex_name_sql("d.datname"), source, table,
+      kCasSafeWaitKey, kCasOriginKey);
+}
+
+CasRead pg_read_in(const PgOutcome& row) {
+  return {.version = row.at(0, 0),
+          .text = row.at(0, 1),
+          .lineage = pg_lineage_in(row.at(0, 2)),
+          .safe_wait_version = row.at(0, 3),
+          .safe_wait_text = row.at(0, 4),
+          .origin_version = row.at(0, 5),
+          .origin_text = row.at(0, 6),
+          .database_name = row.at(0, 7),
+          .has_original_database = row.at(0, 8) == "t"};
+}
+
+CasRead pg_early_read_in(const PgOutcome& row) {
+  return {row.at(0, 9), row.at(0, 10), pg_lineage_in(row.at(0, 2))};
 }
 
 // LIMIT makes the server use the index for each key, even if its statistics are outdated.
@@ -70,8 +115,8 @@ PgStatement pg_batch_read(const std::string& table, const std::vector<std::strin
   for (const std::string& key : keys) {
     append_element(array, key);
   }
-  return {std::string("SELECT w.key, t.version, t.value, (SELECT ") + kTimeline +
-              ") FROM unnest($1::text[]) WITH ORDINALITY AS w (key, place) LEFT JOIN LATERAL "
+  return {"SELECT w.key, t.version, t.value, " + lineage_sql(table) +
+              " FROM unnest($1::text[]) WITH ORDINALITY AS w (key, place) LEFT JOIN LATERAL "
               "(SELECT version, value FROM " +
               table + " WHERE key = w.key LIMIT 1) AS t ON true ORDER BY w.place",
           {std::move(array)}};
@@ -80,9 +125,9 @@ PgStatement pg_batch_read(const std::string& table, const std::vector<std::strin
 std::vector<CasRead> pg_values_in(const PgOutcome& rows) {
   std::vector<CasRead> values;
   values.reserve(static_cast<std::size_t>(rows.rows()));
+  const CasLineage lineage = pg_lineage_in(rows.at(0, 3));
   for (int row = 0; row < rows.rows(); ++row) {
-    const auto timeline = std::strtoul(rows.at(row, 3).c_str(), nullptr, 10);
-    values.push_back({rows.at(row, 1), rows.at(row, 2), static_cast<std::uint32_t>(timeline), ""});
+    values.push_back({rows.at(row, 1), rows.at(row, 2), lineage});
   }
   return values;
 }
@@ -97,8 +142,8 @@ PgStatement pg_listing(const std::string& table, const CasRange& range) {
   if (!range.with_values) {
     return {"SELECT key" + rows + std::to_string(kPgPageKeys), std::move(bounds)};
   }
-  return {std::string("SELECT key, version, value, (SELECT ") + kTimeline +
-              "), found FROM (SELECT *, count(*) OVER () AS found, sum(octet_length(value)) OVER "
+  return {"SELECT key, version, value, " + lineage_sql(table) +
+              ", found FROM (SELECT *, count(*) OVER () AS found, sum(octet_length(value)) OVER "
               "(ORDER BY key) - octet_length(value) AS start FROM (SELECT key, version, value" +
               rows + std::to_string(kPgPageValues) + ") AS r) AS p WHERE start < " +
               std::to_string(kPgPageBytes) + " ORDER BY key",
@@ -121,7 +166,7 @@ CasStore::Page pg_page_in(const PgOutcome& rows, const CasRange& range) {
 
 void PgBatch::add(const CasWrite& change, const std::string& new_version) {
   kind_ = !change.text ? Kind::deletion : change.version.empty() ? Kind::creation : Kind::update;
-  timeline_ = change.timeline;
+  lineage_ = change.lineage;
   append_element(keys_, change.key);
   append_element(new_versions_, new_version);
   append_element(texts_, change.text ? std::string_view(*change.text) : "");
@@ -131,7 +176,7 @@ void PgBatch::add(const CasWrite& change, const std::string& new_version) {
 PgStatement PgBatch::statement(const std::string& table, const char* name) && {
   const std::string changes =
       "unnest($1::text[], $3::bigint[], $4::text[], $5::bigint[]) AS w (key, new, value, old)";
-  const std::string conditions = "(SELECT " + pg_write_conditions() + ")";
+  const std::string conditions = "(SELECT " + pg_write_conditions(table) + ")";
   const std::string matches =
       changes + ", LATERAL (SELECT key FROM " + table +
       " WHERE key = w.key AND version = w.old FOR UPDATE SKIP LOCKED) AS free WHERE t.key = ANY "
@@ -147,7 +192,7 @@ PgStatement PgBatch::statement(const std::string& table, const char* name) && {
     text = "DELETE FROM " + table + " AS t USING " + matches;
   }
   return {text + " RETURNING t.key, t.version",
-          {std::move(keys_), pg_wal_prefix(timeline_), std::move(new_versions_), std::move(texts_),
+          {std::move(keys_), pg_lineage_text(lineage_), std::move(new_versions_), std::move(texts_),
            std::move(old_versions_)},
           name};
 }

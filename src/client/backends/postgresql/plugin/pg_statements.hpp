@@ -3,9 +3,9 @@
 // Threads: pure functions and plain values.
 #pragma once
 
-#include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/backends/cas/rules/store.hpp"
@@ -13,13 +13,17 @@
 
 namespace dexlock {
 
-// Every write has these conditions. They expect pg_wal_prefix() in $2.
-[[nodiscard]] std::string pg_write_conditions();
-// Returns the start of the names of the timeline's WAL files.
-[[nodiscard]] std::string pg_wal_prefix(std::uint32_t timeline);
+[[nodiscard]] std::string pg_literal(std::string_view text);
+
+// Every write has these conditions. They expect pg_lineage_text() in $2.
+[[nodiscard]] std::string pg_write_conditions(const std::string& table);
+[[nodiscard]] std::string pg_lineage_text(const CasLineage& lineage);
+[[nodiscard]] CasLineage pg_lineage_in(const std::string& text);
 
 // This reads the key in $1. The root is read together with the key in $2.
 [[nodiscard]] std::string pg_read_text(const std::string& table, bool is_root);
+[[nodiscard]] CasRead pg_read_in(const PgOutcome& row);
+[[nodiscard]] CasRead pg_early_read_in(const PgOutcome& row);
 
 [[nodiscard]] PgStatement pg_batch_read(const std::string& table,
                                         const std::vector<std::string>& keys);
@@ -28,7 +32,7 @@ namespace dexlock {
 [[nodiscard]] PgStatement pg_listing(const std::string& table, const CasRange& range);
 [[nodiscard]] CasStore::Page pg_page_in(const PgOutcome& rows, const CasRange& range);
 
-// Collects writes that all create, all update or all delete, on one timeline.
+// Collects writes that all create, all update or all delete, with one lineage.
 class PgBatch {
  public:
   void add(const CasWrite& change, const std::string& new_version);
@@ -40,7 +44,7 @@ class PgBatch {
   enum class Kind { creation, update, deletion };
 
   Kind kind_ = Kind::update;
-  std::uint32_t timeline_ = 0;
+  CasLineage lineage_;
   std::string keys_ = "{}";
   std::string new_versions_ = "{}";
   std::string texts_ = "{}";

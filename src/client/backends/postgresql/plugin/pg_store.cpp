@@ -71,12 +71,10 @@ class PgStore final : public CasStore {
            if (!succeeded(row, handler)) {
              return;
            }
-           const auto timeline = number_in<std::uint32_t>(row->at(0, 2));
            if (on_read) {
-             on_read({row->at(0, 6), row->at(0, 7), timeline, ""});
+             on_read(pg_early_read_in(*row));
            }
-           handler(CasRead{row->at(0, 0), row->at(0, 1), timeline, row->at(0, 3), row->at(0, 4),
-                           row->at(0, 5)});
+           handler(pg_read_in(*row));
          });
   }
 
@@ -291,7 +289,7 @@ class PgStore final : public CasStore {
   std::vector<Write> take_updates() {
     std::vector<Write> batch;
     while (!updates_.empty() && batch.size() < kPgBatchMax &&
-           (batch.empty() || updates_.front().change.timeline == batch.front().change.timeline)) {
+           (batch.empty() || updates_.front().change.lineage == batch.front().change.lineage)) {
       batch.push_back(std::move(updates_.front()));
       updates_.pop_front();
     }
@@ -333,26 +331,27 @@ class PgStore final : public CasStore {
   }
 
   [[nodiscard]] PgStatement statement_of(CasWrite&& change, const std::string& version) {
-    static const std::string kIf = pg_write_conditions();
     const std::string& table = table_.name();
     if (update_text_.empty()) {
+      conditions_ = pg_write_conditions(table);
       update_text_ = "UPDATE " + table +
-                     " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " + kIf;
+                     " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
+                     conditions_;
     }
-    const std::string timeline = pg_wal_prefix(change.timeline);
+    const std::string lineage = pg_lineage_text(change.lineage);
     if (!change.text) {
-      return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + kIf,
-              {change.key, timeline, change.version}};
+      return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + conditions_,
+              {change.key, lineage, change.version}};
     }
     std::vector<std::string> values;
     values.reserve(kPgParametersMax);
     values.push_back(std::move(change.key));
-    values.push_back(timeline);
+    values.push_back(lineage);
     values.push_back(version);
     values.push_back(std::move(*change.text));
     if (change.version.empty()) {
       return {"INSERT INTO " + table + " (key, version, value) SELECT $1, $3::bigint, $4 WHERE " +
-                  kIf + " ON CONFLICT DO NOTHING",
+                  conditions_ + " ON CONFLICT DO NOTHING",
               std::move(values)};
     }
     values.push_back(std::move(change.version));
@@ -427,6 +426,7 @@ class PgStore final : public CasStore {
   const Result<PgAddress> address_;
   std::mt19937_64 random_ = seeded();
   EarlyRead early_;
+  std::string conditions_;
   std::string update_text_;
   std::deque<Write> updates_;
   std::size_t updates_running_ = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
+#include "client/backends/postgresql/plugin/pg_statements.hpp"
 
 namespace dexlock {
 namespace {
@@ -15,14 +16,6 @@ constexpr int kPgCreationsMax = 2;
 constexpr const char* kPgInSearchPath =
     " AND relnamespace IN (SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = ANY "
     "(current_schemas(false)))";
-
-std::string sql_literal(std::string_view text) {
-  std::string literal = "E'";
-  for (const char c : text) {
-    literal.append(c == '\'' || c == '\\' ? 2 : 1, c);
-  }
-  return literal + '\'';
-}
 
 std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schemas) {
   return fail(Errc::bad_config,
@@ -89,6 +82,16 @@ std::optional<Error> creation_error(const Result<PgOutcome>& done) {
 
 }  // namespace
 
+std::string pg_table_schema_column() {
+  return std::string(
+             ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT quote_ident(name) FROM "
+             "(SELECT name FROM unnest(current_schemas(false) || $2::text::name) "
+             "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') AND "
+             "quote_ident(name) IN (SELECT relnamespace::regnamespace::text FROM ") +
+         kPgLockTables +
+         ") ORDER BY place LIMIT 1) AS found WHERE $2::text IN ('', name::text)) END";
+}
+
 // The default search path starts with the user's name, even if that schema does not exist yet.
 bool PgTable::Schemas::hides_public(const std::string& schema) const {
   return has_table("public") && std::ranges::count(users, schema) > 0;
@@ -139,7 +142,7 @@ void PgTable::read_schemas(const std::optional<std::string>& path,
           "(current_schemas(false))) ORDER BY 3",
       {address_.lock_schema}};
   if (path) {
-    query.before = "SELECT set_config('search_path', " + sql_literal(*path) + ", true)";
+    query.before = "SELECT set_config('search_path', " + pg_literal(*path) + ", true)";
   }
   const auto unless_found = [this, query] { return name_.empty() ? query : PgStatement{}; };
   pool_.call({.text = "", .compose = unless_found},
@@ -261,7 +264,7 @@ void PgTable::create(const std::string& schema, bool with_schema, const std::str
   const std::string block = std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition +
                             " THEN " + creation_ + " END IF; END";
   // The connection reads committed data, so the condition sees the table of the previous client.
-  pool_.call({"DO " + sql_literal(block)}, [this](const Result<PgOutcome>& done) {
+  pool_.call({"DO " + pg_literal(block)}, [this](const Result<PgOutcome>& done) {
     const auto error = creation_error(done);
     error ? finish(std::unexpected(*error)) : search();
   });
@@ -278,7 +281,7 @@ void PgTable::try_creation(const Handler& handler) {
       ", set_config('synchronous_commit', 'on', true), "
       "set_config('client_min_messages', 'warning', true); BEGIN " +
       creation_ + " RAISE SQLSTATE 'DXL01'; EXCEPTION WHEN SQLSTATE 'DXL01' THEN END; END";
-  pool_.call({"DO " + sql_literal(block)}, [handler](const Result<PgOutcome>& done) {
+  pool_.call({"DO " + pg_literal(block)}, [handler](const Result<PgOutcome>& done) {
     const auto error = done && !done->warning.empty() ? pg_unconfirmed_commit(done->warning)
                                                       : creation_error(done);
     handler(error ? Result<void>(std::unexpected(*error)) : Result<void>());

@@ -20,6 +20,10 @@ namespace dexlock {
 inline constexpr const char* kPgMoveAdvice =
     "follow \"Move the table to another schema\" in docs/postgresql.md";
 
+// This column spares PgTable its search in the usual case, and makes the same choice. It is null if
+// the search path leads to another table than lock_schema does.
+[[nodiscard]] std::string pg_table_schema_column();
+
 class PgTable {
  public:
   using Handler = std::function<void(const Result<void>&)>;
