@@ -16,9 +16,9 @@ export interface ClientOptions {
   /** The ID of the group that the servers must belong to, as `dex-lock doctor` prints it. */
   group?: string;
   /**
-   * The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get the same locks as with
-   * `?lock_schema=NAME` in the URL, and all clients must use the same schema. Requests are rejected if the store is not
-   * PostgreSQL, if the URL names another schema, or while the search path leads to a lock table in another schema.
+   * The PostgreSQL schema of the lock table, like `?lock_schema=NAME` in the URL. Without it, the client uses the
+   * database's table, or creates one in the schema `locks`. Requests are rejected if the store is not PostgreSQL, if the
+   * URL names another schema, or if only other schemas have a table.
    */
   lockSchema?: string;
   /** Variables for this client only, such as PGPASSFILE, AWS_PROFILE or KUBECONFIG. */

@@ -17,13 +17,11 @@ namespace {
 bool confirms_settings(const DatabaseSettings& settings) {
   const bool declares = settings.lossless_failover.value_or(false);
   if (declares) {
-    complain(
-        "if a failover does lose writes, a lock can then have two holders; clients of version "
-        "0.3.0 will be refused");
+    complain("if a failover does lose writes, a lock can then have two holders");
   }
   if (settings.failover_wait) {
     complain(
-        "lowering the wait takes about 15 s, during which clients of version 0.3.0 are refused; "
+        "lowering the wait takes about 15 s; "
         "setting the current value confirms that disconnected or hidden standbys have it");
   }
   return (!declares && !settings.failover_wait) || is_confirmed("nothing was changed");
@@ -32,9 +30,10 @@ bool confirms_settings(const DatabaseSettings& settings) {
 std::string database_settings_text(const DatabaseSettings& settings) {
   std::string text;
   if (settings.lossless_failover) {
-    text = *settings.lossless_failover ? "holders now keep their locks in a failover; run dex-lock "
-                                         "doctor to check the standbys\n"
-                                       : "a failover now stops all holders\n";
+    text =
+        *settings.lossless_failover
+            ? "a failover no longer blocks any lock; run dex-lock doctor to check the standbys\n"
+            : "after a failover, running jobs continue, and other locks are blocked for a while\n";
   }
   if (settings.failover_wait) {
     text += "the wait after a failover is now " + duration_text(*settings.failover_wait) +
@@ -49,7 +48,8 @@ int run_table_upgrade(bool yes) {
   }
   if (!yes) {
     complain(
-        "the upgrade takes about 15 s and cannot be undone; clients before 0.8.0 will be refused");
+        "every client must have version 0.9.0 first, because older ones lose their locks and are "
+        "refused | the upgrade takes about 15 s, and cannot be undone");
     if (!is_confirmed("nothing was changed")) {
       return static_cast<int>(ExitStatus::usage);
     }
@@ -68,8 +68,12 @@ int run_table_upgrade(bool yes) {
         "no client has used this table yet; check that your clients use the same URL and "
         "lock_schema");
   }
-  return print(done->has_changed ? "the table is upgraded, and now takes any number of lock names\n"
-                                 : "the table was upgraded already\n");
+  if (!done->has_changed && done->moved_to.empty()) {
+    return print("the table was upgraded already\n");
+  }
+  return print("the table is upgraded" +
+               (done->moved_to.empty() ? "" : ", and has moved to " + done->moved_to) +
+               "; every client needs version 0.9.0 or later\n");
 }
 
 }  // namespace
@@ -77,8 +81,9 @@ int run_table_upgrade(bool yes) {
 int database_command(std::span<const std::string> words) {
   CLI::App app(
       "Upgrades the table of a PostgreSQL database, or sets how its locks behave after a failover. "
-      "By default, all holders stop, and all locks are blocked for the highest max_timeout of any "
-      "client. The settings are stored in the table, and dex-lock doctor shows them.",
+      "By default, running jobs continue, and other locks are blocked until every lease that the "
+      "failover may have lost has ended. The settings are stored in the table, and dex-lock doctor "
+      "shows them.",
       "dex-lock database");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
@@ -86,22 +91,23 @@ int database_command(std::span<const std::string> words) {
   dex-lock database --lossless-failover yes
   # all clients now have max_timeout=1m in their URL
   dex-lock database --failover-wait 1m
-  # the application takes a lock for each user
+  # the table is from an earlier version, and all clients now have 0.9.0
   dex-lock database --upgrade
 )");
   std::string lossless;
   app.add_option("--lossless-failover", lossless,
-                 "yes declares that a failover loses no writes, so holders keep their locks; a "
+                 "yes declares that a failover loses no writes, so it blocks no lock; a "
                  "forced promotion or a point-in-time recovery then needs dex-lock restored")
       ->type_name("yes|no");
   std::string wait;
   app.add_option("--failover-wait", wait,
-                 "how long locks are blocked after writes may have been lost")
+                 "the longest time for which locks are blocked after writes may have been lost")
       ->type_name("DURATION");
   bool upgrade = false;
   app.add_flag("--upgrade", upgrade,
-               "lift the limit of about 78,000 lock names; no lock may be held, and clients before "
-               "0.8.0 are refused afterward")
+               "move a table from the schema public to locks, lift its limit on lock names, and "
+               "allow a shorter wait after a failover; locks may be held, but every client must "
+               "have version 0.9.0 first")
       ->excludes("--lossless-failover", "--failover-wait");
   bool yes = false;
   app.add_flag("--yes", yes, "do not ask for confirmation");

@@ -150,10 +150,8 @@ finish_programs() {
   touch finish
   for name in "${LANGUAGES[@]}"; do
     [ "$(status_of "$name")" = 0 ]
-    # The program that creates the table prints this warning of three lines, and nothing else.
-    [ -z "$(sed '/created the table public.dex_lock, because lock_schema is not set/,+2d' "$name.err")" ]
+    [ ! -s "$name.err" ]
   done
-  grep -q 'created the table' "${LANGUAGES[@]/%/.err}"
   run -1 grep -r Hunter2 ./*.out "$DEXLOCK_STATE" "$HOME" store-*
 }
 

@@ -314,24 +314,31 @@ local_server() {
   dex-lock history twice | grep -q 'failed  *exit 1 on web1'
 }
 
-restore_table() { # SAMPLE SYSTEM-IDENTIFIER
-  local system
+# Records this server, database and table in a sample, which would otherwise count as restored.
+adopt_table() { # DATABASE
+  postgresql sql "$SERVER" -d "$1" \
+    -c "UPDATE dex_lock SET value = regexp_replace(value, ' \\d{19} ', ' ' || system_identifier || ' ')
+          FROM pg_control_system() WHERE key IN ('root', 'origin')" \
+    -c "UPDATE dex_lock SET value = regexp_replace(value, ' \\d+ (\\w+) \\d+ ', ' ' || oid || ' \\1 ' || dex_lock.tableoid || ' ')
+          FROM pg_database WHERE key = 'origin' AND datname = current_database()"
+}
+
+restore_table() { # SAMPLE
   load ../lib/postgresql.bash
   postgresql_setup_file
   postgresql_setup
-  # With another system identifier, the table would count as restored.
-  system=$(postgresql sql "$SERVER" -At -c 'SELECT system_identifier FROM pg_control_system()')
-  sed "s/$2/$system/" "$RELEASED/$1" | postgresql sql "$SERVER" -c 'SET ROLE app' -f -
+  postgresql sql "$SERVER" -U app -o /dev/null <"$RELEASED/$1"
+  adopt_table app
 }
 
 @test "a table in PostgreSQL" {
-  restore_table postgresql-1.sql 7724144511073039484
+  restore_table postgresql-1.sql
   configured "$URL"
   locks_of_third_release_are_complete 1
 }
 
 @test "a table of version 0.5.0 with a schedule and a raised wait" {
-  restore_table postgresql-1-schedules.sql 7724770145998948280
+  restore_table postgresql-1-schedules.sql
   configured "$URL?max_timeout=900s"
   run dex-lock check --json nightly
   [[ $output == *'"schedule":{"expression":"7 3 * * *","zone":"UTC"'* ]]
@@ -342,7 +349,7 @@ restore_table() { # SAMPLE SYSTEM-IDENTIFIER
 
 # Its root has the format 2, because it was restored into the second epoch and its failovers are declared lossless.
 @test "a restored table of version 0.6.0 with jobs and reservations" {
-  restore_table postgresql-2.sql 7725760823374904507
+  restore_table postgresql-2.sql
   configured "$URL?max_timeout=40s"
   jobs_of_sixth_release_are_complete 1099780063235
   [ "$(released_token unused)" -gt $((2 ** 40 + 5)) ]
@@ -352,13 +359,54 @@ restore_table() { # SAMPLE SYSTEM-IDENTIFIER
 
 # "nightly" was registered before the upgrade and "user:7" after it. "pruned" had reached token 3.
 @test "an upgraded table of version 0.8.0" {
-  restore_table postgresql-3.sql 7726759927428737025
+  restore_table postgresql-3.sql
   configured "$URL"
   locks_of_sixth_release_are_complete 3
   [ "$(released_token pruned)" -gt 3 ]
   postgresql sql "$SERVER" -c "DELETE FROM dex_lock WHERE key = 'lock/held'"
   run -1 get-lock --owner other held # The registry still protects the holder of a deleted row.
   [ "$(released_token user:7)" = 3 ]
+}
+
+# "nightly" has run three times, and a job holds "held".
+@test "a table of version 0.9.0, in its own schema" {
+  restore_table postgresql-5.sql
+  configured "$URL"
+  locks_of_sixth_release_are_complete 3
+  [ "$(released_token pruned)" -gt 3 ]
+  [ "$(dex-lock database --upgrade --yes)" = 'the table was upgraded already' ]
+}
+
+# Each table has a database of its own, so that the upgrades can wait at the same time.
+@test "the tables of all releases open in both schemas, and keep their locks in an upgrade" {
+  local sample schema name names=()
+  local -A before
+  load ../lib/postgresql.bash
+  postgresql_setup_file
+  postgresql_setup
+  configured "$URL"
+  for sample in "$RELEASED"/postgresql-*.sql; do
+    for schema in public locks; do
+      name=$(basename "$sample" .sql)-$schema
+      names+=("$name")
+      postgresql sql "$SERVER" -c "CREATE DATABASE \"$name\" OWNER app"
+      { echo 'CREATE SCHEMA locks;' && sed -E "/^CREATE SCHEMA/d; s/(public|locks)\.dex_lock/$schema.dex_lock/" "$sample"; } |
+        postgresql sql "$SERVER" -d "$name" -U app -o /dev/null
+      adopt_table "$name"
+      export DEXLOCK_SERVERS=${URL%/app}/$name
+      before[$name]=$(released_token --try nightly)
+      listed >"$PLACE/$name.listed"
+      [ "$(wc -l <"$PLACE/$name.listed")" -gt 2 ]
+      beside "$name" dex-lock database --upgrade --yes
+    done
+  done
+  for name in "${names[@]}"; do
+    export DEXLOCK_SERVERS=${URL%/app}/$name
+    [ "$(status_of "$name")" = 0 ]
+    [[ $(postgresql sql "$SERVER" -d "$name" -c "SELECT value FROM locks.dex_lock WHERE key = 'root'") == 'dex-lock-root-4 '* ]]
+    listed | diff "$PLACE/$name.listed" -
+    [ "$(released_token --try nightly)" = $((before[$name] + 1)) ]
+  done
 }
 
 @test "the Leases of a Kubernetes namespace" {

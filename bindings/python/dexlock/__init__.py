@@ -1,6 +1,6 @@
 """Distributed locks for Python, provided by dex-lock.
 
-    locks = dexlock.Client("postgresql://app@db.example.com/app", lock_schema="locks")
+    locks = dexlock.Client("postgresql://app@db.example.com/app")
     with locks.lock("nightly", wait=600) as lock:
         for row in rows:
             lock.check(need=2)              # raises dexlock.Lost if fewer than 2 s are left

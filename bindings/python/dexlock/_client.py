@@ -37,10 +37,9 @@ class Client(Calls):
         state_dir    The directory for this host's saved state and local locks.
         env          Environment variables for this client alone, such as PGPASSWORD, AWS_PROFILE or KUBECONFIG.
         group        The ID of the group that the servers must belong to, as `dex-lock doctor` prints it.
-        lock_schema  The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
-                     the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
-                     Requests raise Error if the store is not PostgreSQL, if the URL names another schema, or while the
-                     search path leads to a lock table in another schema.
+        lock_schema  The PostgreSQL schema of the lock table, like ?lock_schema=NAME in the URL. Without it, the client
+                     uses the database's table, or creates one in the schema locks. Requests raise Error if the store
+                     is not PostgreSQL, if the URL names another schema, or if only other schemas have a table.
         """
         self._connection = Connection(settings_of(servers, config_dir, local, state_dir, env, group, lock_schema))
 

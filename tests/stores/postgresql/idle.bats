@@ -13,7 +13,8 @@ setup() {
   commands_setup "$URL"
   dex-lock run job -- true
   sql -c 'SET client_min_messages = warning' -c 'DROP ROLE IF EXISTS guarded' \
-    -c "CREATE ROLE guarded LOGIN PASSWORD 'secret' CONNECTION LIMIT 20" -c 'GRANT ALL ON dex_lock TO guarded'
+    -c "CREATE ROLE guarded LOGIN PASSWORD 'secret' CONNECTION LIMIT 20" \
+    -c 'GRANT USAGE ON SCHEMA locks TO guarded' -c 'GRANT ALL ON dex_lock TO guarded'
   export PYTHONPATH=$BATS_TEST_DIRNAME/../../../bindings/python PYTHONDONTWRITEBYTECODE=1 PGPASSWORD=secret
   GUARDED=${URL/app@/guarded@}
 }

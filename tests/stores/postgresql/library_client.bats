@@ -58,8 +58,8 @@ with dexlock.Client(sys.argv[1], lock_schema=sys.argv[2]).lock("job", timeout=40
   [ "$(schemas_with_table)" = "$schema" ]
 }
 
-@test "the option creates no second table beside the one in the search path" {
-  dex-lock run job -- true
+@test "the option creates no second table beside an existing one" {
+  run -0 python_token "$URL" public
   run -1 python_token "$URL" locks
   [[ ${lines[-1]} == *"public.dex_lock"* ]]
   [ "$(schemas_with_table)" = public ]
@@ -96,6 +96,7 @@ fill_registry() {
 }
 
 @test "a full registry and a damaged lock end an unlimited wait" {
+  postgresql_old_table
   dex-lock run broken -- true
   sql -c "UPDATE dex_lock SET value = 'garbage' WHERE key = 'lock/broken'"
   fill_registry
@@ -121,7 +122,7 @@ async def take(name):
         pass
 async def main():
     await asyncio.gather(*map(take, "abc"))
-client = dexlock.Client(sys.argv[1], lock_schema="public")
+client = dexlock.Client(sys.argv[1], lock_schema="locks")
 asyncio.run(main())' "$URL"
   eventually grep -q 'warning: still waiting for lock [abc]: ' waiter.err
 }
@@ -191,7 +192,7 @@ def use():
     with client.lock("a"):
         pass
 
-client = dexlock.Client(sys.argv[1], lock_schema="public")
+client = dexlock.Client(sys.argv[1], lock_schema="locks")
 use()
 sql("DROP TABLE dex_lock")
 assert error_of(lambda: client.inspect("a"))

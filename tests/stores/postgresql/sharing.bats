@@ -71,7 +71,6 @@ block_with() {
   before=$(pooled_sql -c "$state")
   [ "$(token_at "$POOLED")" -eq 1 ]
   [ "$(token_at "$URL")" -eq 2 ]
-  [ "$(token_at "$POOLED?lock_schema=shop")" -eq 1 ]
   [ "$(token_at "$POOLED")" -eq 3 ]
   [ "$(pooled_sql -c "$state")" = "$before" ]
 }
@@ -86,11 +85,12 @@ block_with() {
 @test "options select the same table even if the pooler ignores them" {
   start_pooler "$SERVER" ignore_startup_parameters=options
   [ "$(token_at "$POOLED?options=-csearch_path%3Dshop")" -eq 1 ]
-  [ "$(token_at "$URL?lock_schema=public")" -eq 1 ]
+  sql -U app -c 'CREATE TABLE public.dex_lock (LIKE shop.dex_lock INCLUDING ALL)'
+  [ "$(token_at "$URL")" -eq 1 ]
+  [[ $(dex-lock doctor --clock-time 0) == *"separate lock tables (shop)"* ]]
   [ "$(token_at "$URL?options=-csearch_path%3Dshop")" -eq 2 ]
   [ "$(PGOPTIONS='-csearch_path=public -c  search_path=missing,\ SHOP' token_at "$POOLED")" -eq 3 ]
   [ "$(PGOPTIONS='--Search-Path="shop" -c work_mem=1MB' token_at "$POOLED")" -eq 4 ]
-  # With this URL, version 0.3.0 uses the table in public.
   sql -c 'DROP TABLE shop.dex_lock'
   run -125 token_at "$POOLED?options=-csearch_path%3Dshop"
   [[ $output == *public.dex_lock*lock_schema=* && $(schemas_with_table) == public ]]
@@ -102,35 +102,16 @@ block_with() {
   [[ $output == *lock_schema=* ]]
 }
 
-@test "only the URL can ask for a second table" {
-  sql -c 'ALTER ROLE app SET search_path = shop'
-  token_at "$URL"
-  PGOPTIONS=-csearch_path=public run -125 token_at "$URL"
-  sql -c 'ALTER ROLE app RESET ALL'
-  run -125 token_at "$URL"
-  [[ $output == *shop.dex_lock*lock_schema=* && $(schemas_with_table) == shop ]]
-  [ "$(token_at "$URL?lock_schema=shop")" -eq 2 ]
-  [ "$(token_at "$URL?lock_schema=public")" -eq 1 ]
-  [[ $(dex-lock doctor) == *"separate lock tables (shop)"* ]]
-  run -125 token_at "$URL?lock_schema=app"
-  [[ $output == *"could hide public.dex_lock"* ]]
-  sql -c 'CREATE SCHEMA app AUTHORIZATION app'
-  run -125 token_at "$URL?options=-csearch_path%3Dapp"
-  [[ $output == *"could hide public.dex_lock"* ]]
-  run -125 token_at "$URL?lock_schema=postgres"
-  [[ $output == *"could hide public.dex_lock"* ]]
-}
-
 @test "clients with different search paths that race create one table" {
   sql -c "ALTER ROLE app SET default_transaction_isolation = 'repeatable read'"
-  block_with 'CREATE TABLE public.dex_lock (); CREATE TABLE shop.dex_lock ()'
-  PGOPTIONS=-csearch_path=public,shop on_host a beside a dex-lock run job -- true
-  PGOPTIONS=-csearch_path=shop,public on_host b beside b dex-lock run job -- true
+  block_with 'CREATE SCHEMA locks; CREATE TABLE shop.dex_lock ()'
+  DEXLOCK_SERVERS="$URL?options=-csearch_path%3Dpublic,shop" on_host a beside a dex-lock run job -- true
+  DEXLOCK_SERVERS="$URL?options=-csearch_path%3Dshop,locks" on_host b beside b dex-lock run job -- true
   eventually has_sessions 2 "wait_event_type = 'Lock'"
   touch go
   ends_with 0 a
   ends_with 0 b
-  [[ $(schemas_with_table) =~ ^(public|shop)$ ]]
+  [[ $(schemas_with_table) =~ ^(locks|shop)$ ]]
 }
 
 @test "lock_schema is one exact name, and only a client that takes a lock creates it" {
@@ -216,7 +197,7 @@ block_with() {
 @test "doctor warns about a table that anonymous roles can write, and its advice works" {
   local report
   token_at "$URL"
-  sql -c 'GRANT USAGE ON SCHEMA public TO PUBLIC' -c 'GRANT SELECT ON dex_lock TO anon'
+  sql -c 'GRANT USAGE ON SCHEMA locks TO PUBLIC' -c 'GRANT SELECT ON dex_lock TO anon'
   [[ $(dex-lock doctor) != *anonymous* ]]
   sql -c 'GRANT ALL ON dex_lock TO anon'
   [[ $(dex-lock doctor) == *"anonymous roles can write the table (anon)"* ]]

@@ -24,6 +24,7 @@ sql() {
 
 # Copies the lock user:0 to the following names, and gives each its entry in a shard.
 add_users() { # COUNT
+  postgresql_old_table
   dex-lock run user:0 -- true
   sql "INSERT INTO dex_lock SELECT 'lock/user:' || n, n, value FROM generate_series(1, $1 - 1) AS n, dex_lock
          WHERE key = 'lock/user:0';
@@ -53,6 +54,7 @@ count_statements() { # COMMAND...
 
 @test "the warning at half of the limit and the error at the limit name both remedies, and the upgrade lifts it" {
   local remedies='dex-lock prune, or lift the limit with dex-lock database --upgrade'
+  postgresql_old_table
   dex-lock run --schedule '7 3 * * *' backup -- true
   fill_shard 2499
   [[ $(dex-lock doctor --clock-time 0) != *'lock names'* ]]
@@ -68,33 +70,31 @@ count_statements() { # COMMAND...
   run -64 dex-lock database --upgrade </dev/null
   root_has '^dex-lock-root-1 '
   dex-lock database --upgrade --yes
-  root_has '^dex-lock-root-3 ' # Versions before 0.8.0 refuse this format.
+  root_has '^dex-lock-root-4 ' # Versions before 0.9.0 refuse this format.
   [ "$(next_token new)" = 1 ]
   [ "$(next_token backup)" = 2 ]
   dex-lock check --all --warnings --patience 60
-  [[ $(dex-lock doctor --clock-time 0) == *'the table is upgraded'* ]]
+  [[ $(dex-lock doctor --clock-time 0) != *--upgrade* ]]
   [ "$(dex-lock database --upgrade --yes)" = 'the table was upgraded already' ]
   sql "DELETE FROM dex_lock WHERE key = 'entry/6e6577'"
   [[ $(dex-lock doctor --clock-time 0) == *'the row entry/6e6577 is missing'* ]]
 }
 
-@test "an upgrade is refused while a lock is held, and one that was killed can be repeated" {
+@test "an upgrade keeps a holder and every lock, and one that was killed can be repeated" {
   add_users 3000
   start_holder holder --timeout 4m job
-  run -1 dex-lock database --upgrade --yes
-  [[ $output == *'the lock job is held'* ]]
-  end_holder holder
-  sql "CREATE TABLE earlier AS SELECT * FROM dex_lock WHERE key LIKE 'lock/%'"
+  sql "CREATE TABLE earlier AS SELECT * FROM dex_lock WHERE key LIKE 'lock/user:%'"
 
   beside upgrade dex-lock database --upgrade --yes
-  eventually root_has '^dex-lock-root-3 '
+  eventually root_has '^dex-lock-root-4 '
   kill -KILL -- "-${PID[upgrade]}"
   [[ $(dex-lock doctor --clock-time 0) == *'an upgrade of the table has not finished'* ]]
   dex-lock database --upgrade --yes
-  [ "$(sql 'SELECT count(*) FROM dex_lock JOIN earlier USING (key, version, value)')" = 3001 ]
+  [ "$(sql 'SELECT count(*) FROM dex_lock JOIN earlier USING (key, version, value)')" = 3000 ]
   [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE 'entry/%'")" = 3001 ]
   [ "$(sql "SELECT count(*) FROM dex_lock WHERE value ~ '^dex-lock-registry-2 .* 0$'")" = 16 ]
   [ "$(next_token user:2999)" = 2 ]
+  end_holder holder
 }
 
 @test "an upgrade of a missing table warns, and does not make restored guess the tokens" {
@@ -104,12 +104,6 @@ count_statements() { # COMMAND...
   [[ $output == *'no client has used this table yet'* ]]
   run ! dex-lock restored --yes
   [[ $output == *'pass --above'* ]]
-}
-
-@test "a renewed reservation counts as a holder" {
-  dex-lock reserve --as pipeline --renewed --for 10m job
-  run -1 dex-lock database --upgrade --yes
-  [[ $output == *'the lock job is held'* ]]
 }
 
 check_prune() {
@@ -132,7 +126,6 @@ check_prune() {
   local why
   why=$(postgresql available pooler) || skip_missing "$why"
   add_users 2500
-  sql "UPDATE dex_lock SET value = replace(value, 'root-1', 'root-3') || ' 1 lossy 0 0 - upgraded' WHERE key = 'root'"
   DEXLOCK_SERVERS=$(postgresql pooler "$BATS_TEST_TMPDIR/pooler" 0 "$SERVER") on_new_host dex-lock database --upgrade --yes
   postgresql stop "$BATS_TEST_TMPDIR/pooler"
   [ "$(sql "SELECT count(*) FROM dex_lock WHERE key LIKE 'entry/%'")" = 2500 ]

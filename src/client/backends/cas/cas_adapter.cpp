@@ -18,15 +18,9 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
   const auto warn = [shown = entry.shown](const std::string& text) {
     warn_once("warning: " + shown + ": " + text);
   };
-  const auto warn_application = [warn](const std::string& text) {
-    if (serves_application()) {
-      warn(text);
-    }
-  };
   const CasStoreOptions options{.address = entry.address.empty() ? entry.shown : entry.address,
                                 .may_create = !setup.use.looks && !setup.use.must_exist,
                                 .warn = warn,
-                                .warn_application = warn_application,
                                 .digest = [](std::string_view text) { return sha256_hex(text); },
                                 .run_program = program_output,
                                 .with_loop = with_plugin_loop};

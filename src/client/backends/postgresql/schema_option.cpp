@@ -12,7 +12,6 @@ namespace dexlock {
 namespace {
 
 constexpr std::string_view kSchemaParameter = "lock_schema=";
-constexpr std::string_view kStrictSchemaCheck = "lock_schema_check=strict";
 
 std::unexpected<Error> refuse_schema_option(const std::string& why) {
   return fail(Errc::bad_config, "the Client's option lock_schema (lockSchema) " + why);
@@ -37,9 +36,6 @@ Result<ServerEntry> with_lock_schema(const ServerEntry& entry, std::string_view 
   } else if (percent_decoded(named->substr(kSchemaParameter.size())) != schema) {
     return refuse_schema_option("names another schema than the URL " + entry.shown +
                                 "; keep only the one that the other clients of your locks use");
-  }
-  if (std::ranges::count(parameters, kStrictSchemaCheck) == 0) {
-    append_parameter(url, kStrictSchemaCheck);
   }
   TRY_ASSIGN(auto changed, parse_server_entry(url));
   changed.max_timeout = entry.max_timeout;  // The address does not contain this parameter.

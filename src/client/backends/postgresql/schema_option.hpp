@@ -10,7 +10,7 @@
 namespace dexlock {
 
 // Returns the entry that the URL would have with `lock_schema=SCHEMA`, so both have the same locks
-// and saved state. It differs only in failing while the search path has another lock table.
+// and saved state.
 // Fails with bad_config if the store is not PostgreSQL, or if its URL names another schema.
 [[nodiscard]] Result<ServerEntry> with_lock_schema(const ServerEntry& entry,
                                                    std::string_view schema);

@@ -192,9 +192,8 @@ class PluginLoop;
 struct CasStoreOptions {
   std::string address;  // The entry of lock_servers, without the parameters of dex-lock itself.
   bool may_create = true;
-  // Each prints a warning once. The second one prints nothing in a command.
+  // This prints a warning once.
   std::function<void(const std::string&)> warn = {};
-  std::function<void(const std::string&)> warn_application = {};
   // A plugin cannot link to these functions of the program.
   std::string (*digest)(std::string_view) = nullptr;
   // Runs a program with additional variables, and returns its output. It blocks.

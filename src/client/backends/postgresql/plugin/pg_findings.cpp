@@ -1,5 +1,7 @@
 #include "client/backends/postgresql/plugin/pg_findings.hpp"
 
+#include <fmt/format.h>
+
 #include "client/backends/postgresql/plugin/pg_standbys.hpp"
 #include "client/backends/postgresql/plugin/pg_table.hpp"
 
@@ -8,11 +10,10 @@ namespace {
 
 using PgLevel = Grade;
 
-// Web gateways such as PostgREST use these roles for their visitors, and "public" is every role.
-// Row-level security keeps a role out unless a policy lets it write.
+// "public" is every role. Row-level security keeps a role out unless a policy lets it write.
 constexpr const char* kPgAnonymousWriters =
     "SELECT string_agg(name, ', ' ORDER BY name) FROM (SELECT rolname::text, oid, rolbypassrls "
-    "FROM pg_roles WHERE rolname IN ('anon', 'anonymous', 'authenticated', 'web_anon') UNION ALL "
+    "FROM pg_roles WHERE rolname IN {} UNION ALL "
     "SELECT 'public', 0, false) AS r (name, id, bypasses) WHERE "
     "has_schema_privilege(name, t.relnamespace, 'USAGE') AND "
     "(has_any_column_privilege(name, t.oid, 'INSERT, UPDATE') OR "
@@ -20,8 +21,7 @@ constexpr const char* kPgAnonymousWriters =
     "OR EXISTS (SELECT FROM pg_policy, unnest(polroles) AS allowed WHERE polrelid = t.oid AND "
     "polpermissive AND polcmd <> 'r' AND (allowed = 0 OR pg_has_role(id, allowed, 'USAGE'))))";
 
-// These are the default names of the tables in which migration tools record their progress. Drizzle
-// keeps its own in a separate schema, and manages public.
+// These are the default names of the tables in which migration tools record their progress.
 constexpr const char* kPgMigrationTables =
     "SELECT string_agg(DISTINCT relname::text, ', ') FROM pg_class WHERE relkind IN ('r', 'p') AND "
     "lower(relname) IN ('alembic_version', 'django_migrations', '_prisma_migrations', "
@@ -29,8 +29,7 @@ constexpr const char* kPgMigrationTables =
     "'knex_migrations', 'sequelizemeta', 'migrations', "
     "'__efmigrationshistory', 'goose_db_version', "
     "'__diesel_schema_migrations') AND "
-    "(relnamespace = t.relnamespace OR (relname = '__drizzle_migrations' AND "
-    "t.relnamespace = to_regnamespace('public')))";
+    "relnamespace = t.relnamespace";
 
 std::string column_of(const PgOutcome& row, const char* name) {
   return row.at(0, PQfnumber(row.result.get(), name));
@@ -88,10 +87,12 @@ PgStatement pg_findings_query(const std::string& table) {
                       "current_setting('fsync') AS fsync, relpersistence, "
                       "current_setting('neon.timeline_id', true) AS neon, "
                       "current_setting('synchronous_standby_names') AS standby_names, "
-                      "replication.*, "
+                      "replication.*, (SELECT attcollation <> 950 FROM pg_attribute WHERE attrelid "
+                      "= t.oid AND attname = 'key') AS other_collation, "
                       "(SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM ") +
-              kPgLockTables + " AND oid <> t.oid) AS others, (" + kPgAnonymousWriters +
-              ") AS writers, (" + kPgMigrationTables +
+              kPgLockTables + " AND oid <> t.oid) AS others, (" +
+              fmt::format(kPgAnonymousWriters, kPgWebRoles) + ") AS writers, (" +
+              kPgMigrationTables +
               ") AS migrations FROM (SELECT count(*) AS standbys, count(sync_state) AS visible, "
               "count(*) FILTER (WHERE sync_state <> 'sync' AND NOT (sync_state = 'quorum' AND " +
               kPgAllSynchronous + ")) AS uncertain FROM " + kPgStandbys +
@@ -112,11 +113,20 @@ std::vector<StoreFinding> pg_findings(const PgOutcome& row, const std::string& t
                      "check that all clients of your locks use " + table +
                          ", and name its schema with lock_schema in their URLs"});
   }
-  if (const std::string tables = column_of(row, "migrations"); !tables.empty()) {
+  if (table == kPgPublicTable) {
+    found.push_back({PgLevel::warn, "server",
+                     "the table is in the schema public, where a migration tool may drop it",
+                     "once every client has version 0.9.0, run dex-lock database --upgrade"});
+  } else if (const std::string tables = column_of(row, "migrations"); !tables.empty()) {
     found.push_back({PgLevel::warn, "server",
                      "a migration tool (" + tables + ") manages the schema of " + table +
                          " and may drop that table, which could give a lock two holders",
-                     kPgMoveAdvice});
+                     "exclude the table from the tool's migrations"});
+  }
+  if (column_of(row, "other_collation") == "t") {
+    found.push_back({PgLevel::warn, "server",
+                     "the table's keys lack the collation \"C\", so listing many locks is slow",
+                     "run " + pg_collation_repair(table)});
   }
   if (const std::string writers = column_of(row, "writers"); !writers.empty()) {
     found.push_back({PgLevel::warn, "server",

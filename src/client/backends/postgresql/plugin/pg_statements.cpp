@@ -132,10 +132,12 @@ std::vector<CasRead> pg_values_in(const PgOutcome& rows) {
   return values;
 }
 
+// The range needs the order of bytes, even if the table was created with another collation.
 PgStatement pg_listing(const std::string& table, const CasRange& range) {
   std::string end = range.prefix;
   ++end.back();
-  const std::string rows = " FROM " + table +
+  const std::string rows = R"( FROM (SELECT key COLLATE "C" AS key, version, value FROM )" + table +
+                           ") AS t" +
                            (range.cursor.empty() ? " WHERE key >= $1" : " WHERE key > $1") +
                            " AND key < $2 ORDER BY key LIMIT ";
   std::vector bounds{range.cursor.empty() ? range.prefix : range.cursor, std::move(end)};
@@ -173,7 +175,7 @@ void PgBatch::add(const CasWrite& change, const std::string& new_version) {
   append_element(old_versions_, change.version.empty() ? "0" : change.version);
 }
 
-PgStatement PgBatch::statement(const std::string& table, const char* name) && {
+PgStatement PgBatch::statement(const std::string& table, const char* name) const {
   const std::string changes =
       "unnest($1::text[], $3::bigint[], $4::text[], $5::bigint[]) AS w (key, new, value, old)";
   const std::string conditions = "(SELECT " + pg_write_conditions(table) + ")";
@@ -192,8 +194,7 @@ PgStatement PgBatch::statement(const std::string& table, const char* name) && {
     text = "DELETE FROM " + table + " AS t USING " + matches;
   }
   return {text + " RETURNING t.key, t.version",
-          {std::move(keys_), pg_lineage_text(lineage_), std::move(new_versions_), std::move(texts_),
-           std::move(old_versions_)},
+          {keys_, pg_lineage_text(lineage_), new_versions_, texts_, old_versions_},
           name};
 }
 

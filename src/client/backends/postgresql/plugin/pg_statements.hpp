@@ -38,7 +38,7 @@ class PgBatch {
   void add(const CasWrite& change, const std::string& new_version);
   // The statement returns the key and the version of each row that it has changed. It skips locked
   // rows, so batches cannot deadlock, and a blocked row does not delay the others.
-  [[nodiscard]] PgStatement statement(const std::string& table, const char* name = nullptr) &&;
+  [[nodiscard]] PgStatement statement(const std::string& table, const char* name = nullptr) const;
 
  private:
   enum class Kind { creation, update, deletion };

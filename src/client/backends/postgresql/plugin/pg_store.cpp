@@ -20,6 +20,7 @@ namespace {
 
 // A stricter isolation level reports a lost race with this code.
 constexpr std::string_view kPgSerializationFailure = "40001";
+constexpr std::string_view kPgUndefinedTable = "42P01";
 constexpr std::chrono::seconds kPgListenRetry{1};
 constexpr std::size_t kPgConnectionsMax = 4;
 // At most this many batches of updates are running or waiting for a connection.
@@ -52,30 +53,28 @@ class PgStore final : public CasStore {
                 newest_ = made;
                 return made;
               }),
-        table_(pool_, address_.value_or(PgAddress()), options) {}
+        table_(pool_, address_.value_or(PgAddress()), options.may_create) {}
   ~PgStore() override { alive_.forget(); }
 
   void read(const std::string& key, Handler<CasRead> handler) override {
     const bool is_root = key == kCasRootKey;
-    if (table_.name().empty()) {
-      find_table(
-          handler, [=, this] { read(key, handler); }, is_root ? Result<CasRead>() : no_table());
-      return;
-    }
-    EarlyRead early = is_root ? std::exchange(early_, {}) : EarlyRead{};
-    call({pg_read_text(table_.name(), is_root),
-          is_root ? std::vector{key, early.key} : std::vector{key},
-          is_root ? nullptr : "dex_lock_read"},
-         [handler = std::move(handler),
-          on_read = std::move(early.on_read)](const Result<PgOutcome>& row) {
-           if (!succeeded(row, handler)) {
-             return;
-           }
-           if (on_read) {
-             on_read(pg_early_read_in(*row));
-           }
-           handler(pg_read_in(*row));
-         });
+    const auto build = [this, key, is_root] {
+      return PgStatement{pg_read_text(table_.name(), is_root),
+                         is_root ? std::vector{key, early_.key} : std::vector{key},
+                         is_root ? nullptr : prepared("dex_lock_read")};
+    };
+    call_table(build, [this, is_root, handler = std::move(handler)](const Result<PgOutcome>& row) {
+      const EarlyRead early =
+          is_root && !table_.name().empty() ? std::exchange(early_, {}) : EarlyRead{};
+      if (is_root && table_.name().empty() && !row && row.error().code == Errc::store_gone) {
+        handler(CasRead{});
+      } else if (succeeded(row, handler)) {
+        if (early.on_read) {
+          early.on_read(pg_early_read_in(*row));
+        }
+        handler(pg_read_in(*row));
+      }
+    });
   }
 
   void read_with_root(const std::string& key,
@@ -86,11 +85,6 @@ class PgStore final : public CasStore {
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
-    if (table_.name().empty()) {
-      find_table<CasWritten>(
-          handler, [=, this] { write(change, handler); }, no_table());
-      return;
-    }
     const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
     Write write{std::move(change), new_version(), std::move(handler)};
     if (is_plain_update && !(updates_.empty() && pool_.has_free_connection())) {
@@ -105,58 +99,44 @@ class PgStore final : public CasStore {
 
   void read_batch(const std::vector<std::string>& keys,
                   const Handler<std::vector<CasRead>>& handler) override {
-    if (table_.name().empty()) {
-      find_table<std::vector<CasRead>>(
-          handler, [=, this] { read_batch(keys, handler); }, no_table());
-      return;
-    }
-    call(pg_batch_read(table_.name(), keys), [handler](const Result<PgOutcome>& rows) {
-      if (succeeded(rows, handler)) {
-        handler(pg_values_in(*rows));
-      }
-    });
+    call_table([this, keys] { return pg_batch_read(table_.name(), keys); },
+               [handler](const Result<PgOutcome>& rows) {
+                 if (succeeded(rows, handler)) {
+                   handler(pg_values_in(*rows));
+                 }
+               });
   }
 
   void write_batch(const std::vector<CasWrite>& changes,
                    const Handler<std::vector<CasWritten>>& handler) override {
-    if (table_.name().empty()) {
-      find_table<std::vector<CasWritten>>(
-          handler, [=, this] { write_batch(changes, handler); }, no_table());
-      return;
-    }
     PgBatch rows;
     std::vector<std::pair<std::string, std::string>> versions;
     for (const CasWrite& change : changes) {
       rows.add(change, versions.emplace_back(change.key, new_version()).second);
     }
-    call(std::move(rows).statement(table_.name()),
-         [this, handler, versions = std::move(versions)](const Result<PgOutcome>& done) {
-           if (const auto error = write_error(done)) {
-             handler(std::unexpected(*error));
-             return;
-           }
-           const std::set<std::string> keys = pg_column(*done, 0);
-           std::vector<CasWritten> written;
-           written.reserve(versions.size());
-           for (const auto& [key, version] : versions) {
-             written.push_back(keys.contains(key) ? CasWritten(version) : std::nullopt);
-           }
-           handler(std::move(written));
-         });
+    call_table([this, rows = std::move(rows)] { return rows.statement(table_.name()); },
+               [this, handler, versions = std::move(versions)](const Result<PgOutcome>& done) {
+                 if (const auto error = write_error(done)) {
+                   handler(std::unexpected(*error));
+                   return;
+                 }
+                 const std::set<std::string> keys = pg_column(*done, 0);
+                 std::vector<CasWritten> written;
+                 written.reserve(versions.size());
+                 for (const auto& [key, version] : versions) {
+                   written.push_back(keys.contains(key) ? CasWritten(version) : std::nullopt);
+                 }
+                 handler(std::move(written));
+               });
   }
 
   void list(const CasRange& range, Handler<Page> handler) override {
-    if (table_.name().empty()) {
-      find_table<Page>(
-          handler, [=, this] { list(range, handler); }, no_table());
-      return;
-    }
-    call(pg_listing(table_.name(), range),
-         [range, handler = std::move(handler)](const Result<PgOutcome>& rows) {
-           if (succeeded(rows, handler)) {
-             handler(pg_page_in(*rows, range));
-           }
-         });
+    call_table([this, range] { return pg_listing(table_.name(), range); },
+               [range, handler = std::move(handler)](const Result<PgOutcome>& rows) {
+                 if (succeeded(rows, handler)) {
+                   handler(pg_page_in(*rows, range));
+                 }
+               });
   }
 
   void listen(const std::string& mailbox, Listener listener) override {
@@ -197,6 +177,23 @@ class PgStore final : public CasStore {
     });
   }
 
+  void move_table(const Handler<std::string>& handler) override {
+    if (table_.name() != kPgPublicTable) {
+      handler(std::string());
+      return;
+    }
+    call(PgTable::move_statement(), [this, handler](const Result<PgOutcome>& done) {
+      // The table is missing if a second upgrade has just moved it.
+      if (const auto error = PgTable::move_error(done); error && error->code != Errc::store_gone) {
+        handler(std::unexpected(*error));
+        return;
+      }
+      table_.find([this, handler](const Result<void>& found) {
+        handler(found ? Result<std::string>(table_.name()) : std::unexpected(found.error()));
+      });
+    });
+  }
+
   void set_role(Role role) override {
     use_.set_role(role);
     on_activity();
@@ -228,6 +225,47 @@ class PgStore final : public CasStore {
                  on_activity();
                  then(done);
                });
+  }
+
+  // Sends a statement that names the table. If the table has moved, the statement has had no effect,
+  // so it is built and sent again.
+  template <class Build, class Then>
+  void call_table(Build build, Then then) {
+    if (table_.name().empty()) {
+      find_and_call(std::move(build), std::move(then),
+                    fail(Errc::store_gone, "the table dex_lock does not exist"));
+      return;
+    }
+    PgStatement statement = build();
+    call(std::move(statement), [this, moves = table_.moves(), build = std::move(build),
+                                then = std::move(then)](const Result<PgOutcome>& done) mutable {
+      if (!done || done->error_code() != kPgUndefinedTable) {
+        then(done);
+      } else if (moves != table_.moves()) {
+        call_table(std::move(build), std::move(then));
+      } else {
+        find_and_call(std::move(build), std::move(then), done);
+      }
+    });
+  }
+
+  void find_and_call(const std::function<PgStatement()>& build,
+                     const std::function<void(const Result<PgOutcome>&)>& then,
+                     const Result<PgOutcome>& if_missing) {
+    table_.find([=, this, old_name = table_.name()](const Result<void>& found) {
+      if (table_.name() != old_name) {
+        call_table(build, then);
+      } else {
+        then(found ? if_missing : std::unexpected(found.error()));
+      }
+    });
+  }
+
+  // A connection keeps a prepared statement's text, so each place of the table needs new names.
+  const char* prepared(const char* name) {
+    return table_.moves() == 0
+               ? name
+               : prepared_names_.insert(name + std::to_string(table_.moves())).first->c_str();
   }
 
   void on_activity() {
@@ -265,9 +303,9 @@ class PgStore final : public CasStore {
   }
 
   void send_alone(Write&& write) {
-    PgStatement statement = statement_of(std::move(write.change), write.version);
-    call(std::move(statement), [this, write = std::move(write)](
-                                   const Result<PgOutcome>& done) mutable { report(write, done); });
+    const auto shared = std::make_shared<Write>(std::move(write));
+    call_table([this, shared] { return statement_of(shared->change, shared->version); },
+               [this, shared](const Result<PgOutcome>& done) { report(*shared, done); });
   }
 
   // The next free connection takes all waiting updates. On a slow server, the renewals of several
@@ -278,12 +316,15 @@ class PgStore final : public CasStore {
     }
     ++updates_running_;
     const auto batch = std::make_shared<std::optional<std::vector<Write>>>();
-    const auto compose = [this, batch] { return batch_statement(batch->emplace(take_updates())); };
-    call({.text = "", .compose = compose}, [this, batch](const Result<PgOutcome>& done) {
-      report_batch(*batch ? std::move(**batch) : take_updates(), done);
-      --updates_running_;
-      send_updates();
-    });
+    const auto compose = [this, batch] {
+      return batch_statement(*batch ? **batch : batch->emplace(take_updates()));
+    };
+    call_table([compose] { return PgStatement{.text = "", .compose = compose}; },
+               [this, batch](const Result<PgOutcome>& done) {
+                 report_batch(*batch ? std::move(**batch) : take_updates(), done);
+                 --updates_running_;
+                 send_updates();
+               });
   }
 
   std::vector<Write> take_updates() {
@@ -296,18 +337,18 @@ class PgStore final : public CasStore {
     return batch;
   }
 
-  [[nodiscard]] PgStatement batch_statement(std::vector<Write>& batch) {
+  [[nodiscard]] PgStatement batch_statement(const std::vector<Write>& batch) {
     if (batch.empty()) {
       return {};
     }
     if (batch.size() == 1) {
-      return statement_of(std::move(batch.front().change), batch.front().version);
+      return statement_of(batch.front().change, batch.front().version);
     }
     PgBatch rows;
     for (const Write& write : batch) {
       rows.add(write.change, write.version);
     }
-    return std::move(rows).statement(table_.name(), "dex_lock_batch");
+    return rows.statement(table_.name(), prepared("dex_lock_batch"));
   }
 
   // An update that a batch did not apply is sent again alone, because it may have been skipped.
@@ -330,59 +371,41 @@ class PgStore final : public CasStore {
     return !error;
   }
 
-  [[nodiscard]] PgStatement statement_of(CasWrite&& change, const std::string& version) {
+  [[nodiscard]] PgStatement statement_of(const CasWrite& change, const std::string& version) {
     const std::string& table = table_.name();
-    if (update_text_.empty()) {
-      conditions_ = pg_write_conditions(table);
-      update_text_ = "UPDATE " + table +
-                     " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
-                     conditions_;
-    }
+    const std::string conditions = pg_write_conditions(table);
     const std::string lineage = pg_lineage_text(change.lineage);
     if (!change.text) {
-      return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + conditions_,
+      return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + conditions,
               {change.key, lineage, change.version}};
     }
     std::vector<std::string> values;
     values.reserve(kPgParametersMax);
-    values.push_back(std::move(change.key));
+    values.push_back(change.key);
     values.push_back(lineage);
     values.push_back(version);
-    values.push_back(std::move(*change.text));
+    values.push_back(*change.text);
     if (change.version.empty()) {
       return {"INSERT INTO " + table + " (key, version, value) SELECT $1, $3::bigint, $4 WHERE " +
-                  conditions_ + " ON CONFLICT DO NOTHING",
+                  conditions + " ON CONFLICT DO NOTHING",
               std::move(values)};
     }
-    values.push_back(std::move(change.version));
+    values.push_back(change.version);
+    std::string update = "UPDATE " + table +
+                         " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
+                         conditions;
     if (!notifies(change)) {
-      return {update_text_, std::move(values), "dex_lock_update"};
+      return {std::move(update), std::move(values), prepared("dex_lock_update")};
     }
     values.push_back(std::to_string(change.news) + ' ' + values.front());
     values.emplace_back();
     for (const std::string& mailbox : change.notified) {
       values.back() += (values.back().empty() ? "dex_lock_" : ",dex_lock_") + mailbox;
     }
-    return {"WITH done AS (" + update_text_ +
+    return {"WITH done AS (" + update +
                 " RETURNING 1) SELECT pg_notify(channel, $6) FROM done, "
                 "unnest(string_to_array($7, ',')) AS channel",
-            std::move(values), "dex_lock_notify"};
-  }
-
-  static std::unexpected<Error> no_table() {
-    return fail(Errc::store_gone, "the table dex_lock does not exist");
-  }
-
-  template <class T>
-  void find_table(const Handler<T>& handler, const std::function<void()>& then,
-                  const Result<T>& if_missing) {
-    table_.find([=, this](const Result<void>& done) {
-      if (!done) {
-        handler(std::unexpected(done.error()));
-      } else {
-        table_.name().empty() ? handler(if_missing) : then();
-      }
-    });
+            std::move(values), prepared("dex_lock_notify")};
   }
 
   void subscribe() {
@@ -426,8 +449,7 @@ class PgStore final : public CasStore {
   const Result<PgAddress> address_;
   std::mt19937_64 random_ = seeded();
   EarlyRead early_;
-  std::string conditions_;
-  std::string update_text_;
+  std::set<std::string> prepared_names_;
   std::deque<Write> updates_;
   std::size_t updates_running_ = 0;
   std::string channel_;

@@ -1,5 +1,8 @@
 #include "client/backends/postgresql/plugin/pg_table.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -10,264 +13,244 @@
 namespace dexlock {
 namespace {
 
-// Clients create tables one at a time, under the advisory lock whose key spells "dex_lock".
-constexpr const char* kPgCreationLock = "pg_catalog.pg_advisory_xact_lock(7234320727677035371)";
+constexpr const char* kPgDefaultSchema = "locks";
+constexpr std::string_view kPgPermissionDenied = "42501";
 constexpr int kPgCreationsMax = 2;
-constexpr const char* kPgInSearchPath =
-    " AND relnamespace IN (SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = ANY "
-    "(current_schemas(false)))";
+// Because of this comment, a URL that selected the table in public still selects it after the move.
+constexpr const char* kPgMovedComment = "'dex-lock moved this table from the schema public.'";
 
-std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schemas) {
-  return fail(Errc::bad_config,
-              "this database keeps locks in " + schemas.front() + ".dex_lock" +
-                  (schemas.size() > 1 ? " and in other schemas" : "") +
-                  ", outside this client's search path, and a new table would be a separate set "
-                  "of locks; add lock_schema=NAME to the URL, with the schema that the other "
-                  "clients of your locks use");
+// Returns the roles and privileges that the application's own tables get: those of the database's
+// owner, and the default privileges in the search path, including the role that creates the tables.
+constexpr const char* kPgApplicationGrants =
+    "WITH d AS (SELECT * FROM pg_catalog.pg_default_acl WHERE defaclobjtype = 'r' AND "
+    "(defaclnamespace IN (SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = ANY "
+    "(current_schemas(false))) OR (defaclnamespace = 0 AND pg_get_userbyid(defaclrole) = "
+    "current_user))) SELECT grantee, privilege_type FROM d, aclexplode(defaclacl) UNION SELECT "
+    "defaclrole, 'ALL' FROM d UNION SELECT datdba, 'ALL' FROM pg_catalog.pg_database WHERE datname "
+    "= current_database()";
+
+// Clients create and move tables one at a time, under the advisory lock whose key spells
+// "dex_lock". The connection reads committed data, so `body` sees what the previous client did.
+PgStatement exclusive_block(const std::string& body) {
+  return {"DO " + pg_literal("DECLARE id oid; who text; what text; is_new bool; BEGIN PERFORM "
+                             "pg_catalog.pg_advisory_xact_lock(7234320727677035371), "
+                             "set_config('synchronous_commit', 'on', true), "
+                             "set_config('client_min_messages', 'warning', true); " +
+                             body + " END")};
 }
 
-std::unexpected<Error> table_could_hide(const std::string& schema, const std::string& usual) {
+// Even with IF NOT EXISTS, CREATE SCHEMA needs a privilege that the user may lack.
+std::string ensure_schema(const std::string& schema) {
+  return fmt::format(
+      "is_new := to_regnamespace({}) IS NULL; IF is_new THEN CREATE SCHEMA {}; END IF; ",
+      pg_literal(schema), schema);
+}
+
+// Runs `body` for each role and privilege that `grants` returns, except for the web roles.
+std::string for_each_grant(const std::string& grants, const std::string& body) {
+  return fmt::format(
+      "FOR id, who, what IN SELECT g.id, coalesce(quote_ident(rolname), 'PUBLIC'), g.what FROM "
+      "({}) AS g (id, what) LEFT JOIN pg_catalog.pg_roles AS r ON r.oid = g.id WHERE "
+      "coalesce(rolname, '') NOT IN {} LOOP {} END LOOP; ",
+      grants, kPgWebRoles, body);
+}
+
+std::string table_definition(const std::string& schema) {
+  return "CREATE TABLE " + schema +
+         R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
+         "value text NOT NULL);";
+}
+
+// The owner of any other existing schema has decided who may use it.
+std::string table_creation(const std::string& schema) {
+  const std::string grant = fmt::format(
+      "EXECUTE format('GRANT USAGE ON SCHEMA %1$s TO %2$s; GRANT %3$s ON %1$s.dex_lock TO %2$s', "
+      "{}, who, what);",
+      pg_literal(schema));
+  return fmt::format("{}{} IF is_new OR {} THEN {}END IF;", ensure_schema(schema),
+                     table_definition(schema), schema == kPgDefaultSchema,
+                     for_each_grant(kPgApplicationGrants, grant));
+}
+
+std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schemas,
+                                          const std::string& selected) {
   return fail(
       Errc::bad_config,
-      "a new table in the schema " + schema + " could hide " + usual +
-          ".dex_lock from the clients that find it through the search path; set lock_schema to " +
-          usual +
-          " to share their locks, or to a schema outside their search path to have separate locks");
-}
-
-std::unexpected<Error> second_table_refused(const std::string& schema, const std::string& other) {
-  return fail(Errc::bad_config,
-              "the option lock_schema selects " + schema +
-                  ".dex_lock, but clients without it use " + other +
-                  ".dex_lock, so a lock could have one holder in each table; " + kPgMoveAdvice +
-                  "; if you want separate locks, put lock_schema into the URL instead");
-}
-
-std::string second_table_warning(const std::string& schema, const std::string& other) {
-  return "the locks in " + schema + ".dex_lock are separate from those in " + other +
-         ".dex_lock, which clients without lock_schema use | a lock can have one holder in each "
-         "table | unless you want separate locks, " +
-         kPgMoveAdvice;
-}
-
-std::string missing_table_warning(const std::string& schema, const std::string& other) {
-  return "lock_schema selects " + schema + ".dex_lock, which does not exist, so the locks in " +
-         other + ".dex_lock are not shown | unless you want separate locks, " + kPgMoveAdvice;
-}
-
-std::string default_schema_warning(const std::string& schema) {
-  return "created the table " + schema +
-         ".dex_lock, because lock_schema is not set | a migration tool that manages this schema "
-         "may drop the table, and a lock can then have two holders | before you set lock_schema, " +
-         kPgMoveAdvice;
-}
-
-// Returns the condition that the selected schemas have no lock table.
-std::string has_no_table(const std::string& selection = "") {
-  return std::string("NOT EXISTS (SELECT FROM ") + kPgLockTables + selection + ")";
+      fmt::format(
+          "this database keeps locks in {}.dex_lock, but {} | to share those locks, set "
+          "lock_schema to the schema that their clients use{}",
+          fmt::join(schemas, ".dex_lock and "),
+          selected.empty() ? "this client's search path does not select a table"
+                           : "this client selects the schema " + selected + ", which has no table",
+          selected.empty()
+              ? ""
+              : " | for separate locks, create a second table: " + table_definition(selected)));
 }
 
 std::unexpected<Error> no_usable_schema() {
   return fail(Errc::bad_config,
-              "the search path has no schema that this user may use; create the schema and "
-              "grant access to it as in docs/postgresql.md");
-}
-
-// An older client or an administrator can create the same objects without the advisory lock.
-std::optional<Error> creation_error(const Result<PgOutcome>& done) {
-  const std::string_view code = done ? done->error_code() : "";
-  const bool exists = code == "23505" || code == "42P06" || code == "42P07" || code == "42710";
-  return exists ? std::nullopt : pg_error_of(done);
+              "the URL's search path has no schema that this user may use; create the schema and "
+              "grant access to it, or set lock_schema");
 }
 
 }  // namespace
 
+// The two collations are the database's default and "C".
 std::string pg_table_schema_column() {
-  return std::string(
-             ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT quote_ident(name) FROM "
-             "(SELECT name FROM unnest(current_schemas(false) || $2::text::name) "
-             "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') AND "
-             "quote_ident(name) IN (SELECT relnamespace::regnamespace::text FROM ") +
-         kPgLockTables +
-         ") ORDER BY place LIMIT 1) AS found WHERE $2::text IN ('', name::text)) END";
+  return fmt::format(
+      ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT min(name) FROM (SELECT oid, "
+      "relnamespace::regnamespace::text FROM {}) AS t (id, name) HAVING count(*) = 1 AND "
+      "bool_and((SELECT attcollation IN (100, 950) FROM pg_catalog.pg_attribute WHERE attrelid = "
+      "id AND attname = 'key') AND CASE WHEN $2::text <> '' THEN name = quote_ident($2) ELSE "
+      "pg_table_is_visible(id) OR (name = '{}' AND current_schema() = 'public') END)) END",
+      kPgLockTables, kPgDefaultSchema);
 }
 
-// The default search path starts with the user's name, even if that schema does not exist yet.
-bool PgTable::Schemas::hides_public(const std::string& schema) const {
-  return has_table("public") && std::ranges::count(users, schema) > 0;
+std::string pg_collation_repair(const std::string& table) {
+  return "ALTER TABLE " + table + R"( ALTER key TYPE text COLLATE "C")";
 }
 
-bool PgTable::Schemas::has_table(const std::string& schema) const {
-  return std::ranges::count(with_table, schema) > 0;
-}
-
-std::string PgTable::Schemas::first_with_table() const {
-  const auto found = std::ranges::find_first_of(path, with_table);
-  return found == path.end() ? "" : *found;
-}
-
-PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, CasStoreOptions options)
-    : pool_(pool), address_(std::move(address)), options_(std::move(options)) {}
+PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_create)
+    : pool_(pool), address_(std::move(address)), may_create_(may_create) {}
 
 PgLogin PgTable::login() const {
   return {address_.url, name_.empty() ? std::optional(address_.lock_schema) : std::nullopt};
 }
 
 void PgTable::on_login(const std::string& schema) {
-  // After a creation, the search must finish, because it may have to warn.
-  if (name_.empty() && created_in_.empty() && !schema.empty()) {
+  if (name_.empty() && !schema.empty()) {
     name_ = schema + ".dex_lock";
+    is_found_ = true;
   }
 }
 
 void PgTable::find(Handler handler) {
   waiting_.push_back(std::move(handler));
   if (waiting_.size() == 1) {
+    is_found_ = false;
     creations_ = 0;
     creation_.clear();
     search();
   }
 }
 
-void PgTable::read_schemas(const std::optional<std::string>& path,
-                           std::function<void(const Schemas&, const PgOutcome&)> then) {
+void PgTable::search(const std::optional<std::string>& path) {
   PgStatement query{
-      std::string("SELECT 'path', quote_ident(name), place FROM unnest(current_schemas(false)) "
-                  "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') "
-                  "UNION ALL SELECT 'table', relnamespace::regnamespace::text, 0 FROM ") +
-          kPgLockTables +
-          " UNION ALL SELECT 'requested', quote_ident($1), count(*) FROM pg_catalog.pg_namespace "
-          "WHERE nspname = $1::name UNION ALL SELECT 'user', quote_ident(rolname), 0 FROM "
-          "pg_catalog.pg_roles WHERE rolcanlogin AND (rolname = $1::name OR rolname = ANY "
-          "(current_schemas(false))) ORDER BY 3",
+      fmt::format(
+          "SELECT 'path', quote_ident(name), place, false, false FROM "
+          "unnest(current_schemas(false)) WITH ORDINALITY AS path (name, place) WHERE NOT "
+          "starts_with(name, 'pg_') UNION ALL SELECT 'table', relnamespace::regnamespace::text, 0, "
+          "obj_description(oid, 'pg_class') = {}, EXISTS (SELECT FROM pg_catalog.pg_attribute JOIN "
+          "pg_catalog.pg_collation AS c ON c.oid = attcollation WHERE attrelid = pg_class.oid AND "
+          "attname = 'key' AND NOT collisdeterministic) FROM {} UNION ALL VALUES ('requested', "
+          "quote_ident(nullif($1, '')), 0, false, false), ('user', quote_ident(current_user), 0, "
+          "false, false) ORDER BY 3, 2",
+          kPgMovedComment, kPgLockTables),
       {address_.lock_schema}};
   if (path) {
     query.before = "SELECT set_config('search_path', " + pg_literal(*path) + ", true)";
   }
-  const auto unless_found = [this, query] { return name_.empty() ? query : PgStatement{}; };
-  pool_.call({.text = "", .compose = unless_found},
-             [this, then = std::move(then)](const Result<PgOutcome>& rows) {
-               if (!name_.empty()) {
-                 finish({});
-                 return;
-               }
-               if (const auto error = pg_error_of(rows)) {
-                 finish(std::unexpected(*error));
-                 return;
-               }
-               Schemas schemas;
-               for (int row = 0; row < rows->rows(); ++row) {
-                 if (const std::string kind = rows->at(row, 0); kind == "requested") {
-                   schemas.requested = rows->at(row, 1);
-                   schemas.has_requested = rows->at(row, 2) != "0";
-                 } else if (kind == "user") {
-                   schemas.users.push_back(rows->at(row, 1));
-                 } else {
-                   (kind == "path" ? schemas.path : schemas.with_table).push_back(rows->at(row, 1));
-                 }
-               }
-               then(schemas, *rows);
-             });
-}
-
-void PgTable::search() {
-  read_schemas(std::nullopt, [this](const Schemas& usual, const PgOutcome& outcome) {
-    const auto path = search_path_in(outcome.options);
+  const auto unless_found = [this, query] { return is_found_ ? PgStatement{} : query; };
+  pool_.call({.text = "", .compose = unless_found}, [this, path](const Result<PgOutcome>& rows) {
+    if (const auto error = pg_error_of(rows); is_found_ || error) {
+      finish(is_found_ ? Result<void>() : std::unexpected(*error));
+      return;
+    }
+    const auto wanted = search_path_in(rows->options);
+    if (wanted && !path && rows->is_pooled) {  // A pooler may ignore the options.
+      search(wanted);
+      return;
+    }
+    Schemas schemas;
+    for (int row = 0; row < rows->rows(); ++row) {
+      const std::string kind = rows->at(row, 0);
+      const std::string name = rows->at(row, 1);
+      if (kind == "path" || kind == "table") {
+        (kind == "path" ? schemas.path : schemas.with_table).push_back(name);
+      } else {
+        (kind == "user" ? schemas.user : schemas.requested) = name;
+      }
+      if (rows->at(row, 3) == "t") {
+        schemas.moved = name;
+      }
+      if (rows->at(row, 4) == "t") {
+        schemas.inexact.push_back(name);
+      }
+    }
     // PGOPTIONS may be meant only for the command that runs under the lock.
     const char* variable = std::getenv("PGOPTIONS");
-    const bool may_add =
-        path && (address_.has_options || variable == nullptr || outcome.options != variable);
-    const bool has_request = !address_.lock_schema.empty();
-    if (path && outcome.is_pooled && has_request) {
-      read_schemas(path, [this, usual](const Schemas& wanted, const PgOutcome&) {
-        const std::string other = wanted.first_with_table();
-        use_requested(usual, other.empty() ? usual.first_with_table() : other);
-      });
-    } else if (has_request) {
-      use_requested(usual, usual.first_with_table());
-    } else if (path && outcome.is_pooled) {
-      // A pooler may ignore the options. Version 0.3.0 then uses the table in the usual path, so a
-      // new table would separate this client from older ones with the same URL.
-      read_schemas(path, [this, usual, may_add](const Schemas& wanted, const PgOutcome&) {
-        use_path(wanted, may_add && usual.first_with_table().empty());
-      });
-    } else {
-      use_path(usual, may_add);
-    }
+    choose(schemas,
+           wanted && (address_.has_options || variable == nullptr || rows->options != variable));
   });
 }
 
-void PgTable::use_requested(const Schemas& schemas, const std::string& other) {
-  const std::string usual = schemas.first_with_table();
-  const bool comes_first =
-      std::ranges::find(schemas.path, schemas.requested) < std::ranges::find(schemas.path, usual);
-  const bool is_second = !other.empty() && other != schemas.requested;
-  if (is_second && address_.is_strict) {
-    // This also applies if both tables exist, because an administrator may have made the new one.
-    finish(second_table_refused(schemas.requested, other));
-  } else if (schemas.has_table(schemas.requested)) {
-    if (is_second) {
-      // A command warns only at the creation, because cron would mail the warning of every run.
-      (created_in_.empty() ? options_.warn_application
-                           : options_.warn)(second_table_warning(schemas.requested, other));
+void PgTable::choose(const Schemas& schemas, bool has_own_path) {
+  const bool has_request = !schemas.requested.empty();
+  std::vector<std::string> candidates = has_request ? std::vector{schemas.requested} : schemas.path;
+  std::string home = candidates.empty() ? "" : candidates.front();  // A new table goes here.
+  if (const auto at = std::ranges::find(candidates, "public"); at != candidates.end()) {
+    candidates.insert(std::next(at), schemas.moved);
+  }
+  if (!has_request && (!has_own_path || home == "public")) {
+    home = candidates.emplace_back(kPgDefaultSchema);
+  }
+  const bool takes_any = !has_request && !has_own_path;
+  if (takes_any && schemas.with_table.size() == 1) {
+    candidates.push_back(schemas.with_table.front());
+  }
+  const auto found = std::ranges::find_first_of(candidates, schemas.with_table);
+  if (found != candidates.end()) {
+    const std::string name = *found + ".dex_lock";
+    if (std::ranges::count(schemas.inexact, *found) > 0) {
+      finish(fail(Errc::bad_config, "the collation of " + name +
+                                        " treats different lock names as equal; run " +
+                                        pg_collation_repair(name)));
+      return;
     }
-    use(schemas.requested);
-  } else if (!usual.empty() &&
-             (comes_first || std::ranges::count(schemas.users, schemas.requested) > 0)) {
-    finish(table_could_hide(schemas.requested, usual));
-  } else if (schemas.hides_public(schemas.requested)) {
-    finish(table_could_hide(schemas.requested, "public"));
+    moves_ += name_.empty() || name_ == name ? 0 : 1;
+    name_ = name;
+    finish({});
+  } else if (!name_.empty()) {
+    finish({});
+  } else if (!schemas.with_table.empty()) {
+    finish(table_is_elsewhere(schemas.with_table, takes_any ? "" : home));
+  } else if (home.empty()) {
+    finish(may_create_ ? no_usable_schema() : Result<void>());
   } else {
-    if (is_second && !options_.may_create) {
-      options_.warn(missing_table_warning(schemas.requested, other));
-    }
-    create(schemas.requested, !schemas.has_requested,
-           address_.is_strict ? has_no_table(kPgInSearchPath) : "true");
+    create(home, schemas.user);
   }
 }
 
-void PgTable::use_path(const Schemas& schemas, bool may_add) {
-  if (const std::string schema = schemas.first_with_table(); !schema.empty()) {
-    if (schema == created_in_) {
-      options_.warn_application(default_schema_warning(schema));
-    }
-    use(schema);
-  } else if (!schemas.with_table.empty() && !may_add) {
-    finish(table_is_elsewhere(schemas.with_table));
-  } else if (!schemas.path.empty() && schemas.hides_public(schemas.path.front())) {
-    finish(table_could_hide(schemas.path.front(), "public"));
-  } else if (!schemas.path.empty()) {
-    create(schemas.path.front(), false, may_add ? "true" : has_no_table());
-  } else if (options_.may_create) {
-    finish(no_usable_schema());
-  } else {
+void PgTable::create(const std::string& schema, const std::string& user) {
+  creation_ = fmt::format("IF NOT EXISTS (SELECT FROM {}) THEN {} END IF;", kPgLockTables,
+                          table_creation(schema));
+  grant_ = fmt::format(
+      "CREATE SCHEMA IF NOT EXISTS {0} AUTHORIZATION {1}; GRANT USAGE, CREATE ON SCHEMA {0} TO "
+      "{1};",
+      schema, user);
+  if (!may_create_) {
     finish({});
-  }
-}
-
-void PgTable::create(const std::string& schema, bool with_schema, const std::string& condition) {
-  creation_ = (with_schema ? "CREATE SCHEMA IF NOT EXISTS " + schema + "; " : "") +
-              "CREATE TABLE IF NOT EXISTS " + schema +
-              R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
-              "value text NOT NULL);";
-  if (!options_.may_create) {
-    finish({});
-    return;
-  }
-  if (++creations_ > kPgCreationsMax) {
+  } else if (++creations_ > kPgCreationsMax) {
     finish(fail(Errc::bad_config, "cannot create " + schema +
                                       ".dex_lock, because another object has that name; rename "
                                       "that object"));
-    return;
+  } else {
+    pool_.call(exclusive_block(creation_), [this](const Result<PgOutcome>& done) {
+      const auto error = creation_error(done);
+      error ? finish(std::unexpected(*error)) : search();
+    });
   }
-  created_in_ = schema;
-  const std::string block = std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition +
-                            " THEN " + creation_ + " END IF; END";
-  // The connection reads committed data, so the condition sees the table of the previous client.
-  pool_.call({"DO " + pg_literal(block)}, [this](const Result<PgOutcome>& done) {
-    const auto error = creation_error(done);
-    error ? finish(std::unexpected(*error)) : search();
-  });
+}
+
+// An older client or an administrator can create the same objects without the advisory lock.
+std::optional<Error> PgTable::creation_error(const Result<PgOutcome>& done) const {
+  const std::string_view code = done ? done->error_code() : "";
+  if (code == kPgPermissionDenied) {
+    return Error{Errc::not_permitted, "cannot create the table dex_lock (" + done->error_text() +
+                                          ") | have an administrator run: " + grant_};
+  }
+  const bool exists = code == "23505" || code == "42P06" || code == "42P07" || code == "42710";
+  return exists ? std::nullopt : pg_error_of(done);
 }
 
 // Only the inner block is rolled back, so the commit still needs the disk and the standby.
@@ -276,21 +259,58 @@ void PgTable::try_creation(const Handler& handler) {
     handler(no_usable_schema());
     return;
   }
-  const std::string block =
-      std::string("BEGIN PERFORM ") + kPgCreationLock +
-      ", set_config('synchronous_commit', 'on', true), "
-      "set_config('client_min_messages', 'warning', true); BEGIN " +
-      creation_ + " RAISE SQLSTATE 'DXL01'; EXCEPTION WHEN SQLSTATE 'DXL01' THEN END; END";
-  pool_.call({"DO " + pg_literal(block)}, [handler](const Result<PgOutcome>& done) {
-    const auto error = done && !done->warning.empty() ? pg_unconfirmed_commit(done->warning)
-                                                      : creation_error(done);
-    handler(error ? Result<void>(std::unexpected(*error)) : Result<void>());
-  });
+  pool_.call(exclusive_block("BEGIN " + creation_ +
+                             " RAISE SQLSTATE 'DXL01'; EXCEPTION WHEN SQLSTATE 'DXL01' THEN END;"),
+             [this, handler](const Result<PgOutcome>& done) {
+               const auto error = done && !done->warning.empty()
+                                      ? pg_unconfirmed_commit(done->warning)
+                                      : creation_error(done);
+               handler(error ? Result<void>(std::unexpected(*error)) : Result<void>());
+             });
 }
 
-void PgTable::use(const std::string& schema) {
-  name_ = schema + ".dex_lock";
-  finish({});
+// Renewals queue up behind ALTER TABLE, so it must not wait for long. A GRANT without the right to
+// give it is only a warning, and would leave a holder without access.
+PgStatement PgTable::move_statement() {
+  const std::string grant = fmt::format(
+      "IF NOT has_schema_privilege(id, '{0}', 'USAGE') THEN EXECUTE 'GRANT USAGE ON SCHEMA {0} TO "
+      "' || who; END IF; IF NOT has_schema_privilege(id, '{0}', 'USAGE') THEN RAISE "
+      "insufficient_privilege USING MESSAGE = 'cannot grant the schema {0} to ' || who; END IF;",
+      kPgDefaultSchema);
+  return exclusive_block(fmt::format(
+      "PERFORM set_config('lock_timeout', '500ms', true); COMMENT ON TABLE {0} IS {1}; {2}{3}ALTER "
+      "TABLE {0} SET SCHEMA {4};",
+      kPgPublicTable, kPgMovedComment, ensure_schema(kPgDefaultSchema),
+      for_each_grant(
+          fmt::format("SELECT DISTINCT grantee, '' FROM pg_catalog.pg_class, "
+                      "aclexplode(coalesce(relacl, acldefault('r', relowner))) WHERE oid = "
+                      "'{}'::regclass",
+                      kPgPublicTable),
+          grant),
+      kPgDefaultSchema));
+}
+
+std::optional<Error> PgTable::move_error(const Result<PgOutcome>& done) {
+  const std::string_view code = done ? done->error_code() : "";
+  const std::string start = "the table has the new format, but is still in the schema public";
+  if (code == kPgPermissionDenied) {
+    return Error{Errc::not_permitted,
+                 start + " (" + done->error_text() +
+                     ") | run the command again as an administrator, or as the table's owner after "
+                     "an administrator has run: CREATE SCHEMA locks AUTHORIZATION OWNER;"};
+  }
+  if (code == "42P07") {
+    return Error{Errc::bad_config,
+                 start +
+                     ", because locks.dex_lock exists and has separate locks | stop the clients of "
+                     "the table that you do not need, drop it, and run the command again"};
+  }
+  if (code == kPgLockTimeout) {
+    return Error{Errc::store_busy, start +
+                                       ", because a long transaction such as a backup uses it | "
+                                       "run the command again when that has ended"};
+  }
+  return pg_error_of(done);
 }
 
 void PgTable::finish(const Result<void>& result) {
