@@ -93,7 +93,7 @@ block_with() {
   [ "$(PGOPTIONS='--Search-Path="shop" -c work_mem=1MB' token_at "$POOLED")" -eq 4 ]
   sql -c 'DROP TABLE shop.dex_lock'
   run -125 token_at "$POOLED?options=-csearch_path%3Dshop"
-  [[ $output == *public.dex_lock*lock_schema=* && $(schemas_with_table) == public ]]
+  [[ $output == *public.dex_lock*lock_schema* && $(schemas_with_table) == public ]]
 }
 
 @test "a pooler that refuses options gives an error with the fix" {

@@ -57,7 +57,7 @@ count_statements() { # COMMAND...
   postgresql_old_table
   dex-lock run --schedule '7 3 * * *' backup -- true
   fill_shard 2499
-  [[ $(dex-lock doctor --clock-time 0) != *'lock names'* ]]
+  [[ $(dex-lock doctor --clock-time 0) != *'of the room'* ]]
   dex-lock check --all --warnings --patience 60
   fill_shard 2500
   [[ $(dex-lock doctor --clock-time 0) == *'warn '*'use 50% of the room'*"$remedies"* ]]
