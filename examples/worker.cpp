@@ -1,10 +1,7 @@
 // A worker that runs while it holds the lock, and stops before another client can acquire it. It
 // keeps the lock in the application's own database:
 //
-//   DATABASE_URL='postgresql://app@db/app?lock_schema=locks' ./worker
-//
-// If the database already has locks, move the table before you add lock_schema. See
-// docs/postgresql.md#move-the-table-to-another-schema.
+//   DATABASE_URL=postgresql://app@db/app ./worker
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>

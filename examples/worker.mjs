@@ -2,10 +2,7 @@
 //
 // Install the dexlock package, then run:
 //
-//   DATABASE_URL='postgresql://app@db/app?lock_schema=locks' node worker.mjs
-//
-// If the database already has locks, move the table before you add lock_schema. See
-// docs/postgresql.md#move-the-table-to-another-schema.
+//   DATABASE_URL=postgresql://app@db/app node worker.mjs
 
 import * as dexlock from "dexlock";
 

@@ -132,8 +132,7 @@ test("the recipes for permits and for the names of users work", () => {
 });
 
 test("the workers of the cluster recipe take turns to migrate", () => {
-  const inDirectory = recipe("A cluster").replace(', lockSchema: "locks"', ""); // A directory has no schemas.
-  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${inDirectory}
+  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${recipe("A cluster")}
     async function migrate() {
       const fs = require("node:fs");
       if (!fs.existsSync("schema")) {

@@ -166,8 +166,7 @@ except TimeoutError:
 from celery import Celery
 app = Celery("tasks", broker="filesystem://")
 app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue", "control_folder": "queue"}
-""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600")
-            .replace(', lock_schema="locks"', ""))  # This test uses native servers.
+""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600"))
         (self.place / "rebuild-index").write_text("#!/bin/sh\ntouch started\nsleep 600\nexit\n")
         (self.place / "rebuild-index").chmod(0o755)
         os.environ["PATH"] += ":%s" % self.place

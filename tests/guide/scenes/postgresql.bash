@@ -12,9 +12,5 @@ unset "${!PG@}"
 PATH=${TEST_POSTGRESQL:+$TEST_POSTGRESQL:}$PATH
 url=$("$FIXTURES/postgresql" start "$PLACE/database" 0)
 stands_for postgresql://app@db/app "$url"
-DOCTOR_SHOWS='waiters use LISTEN.*a failover stops|a failover stops.*waiters use LISTEN'
+DOCTOR_SHOWS='waiters use LISTEN.*after a failover|after a failover.*waiters use LISTEN'
 STATUS_SHOWS='all locks are blocked'
-
-before_the_table() {
-  dex-lock run backup -- true
-}

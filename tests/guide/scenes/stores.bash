@@ -18,7 +18,7 @@ dex-lock() {
     doctor) repeat_until "$DOCTOR_SHOWS" command dex-lock "$@" --patience "$PATIENCE" ;;
     status) repeat_until "$STATUS_SHOWS" command dex-lock "$@" --patience "$PATIENCE" ;;
     restored) repeat_until '^tokens continue' command dex-lock "$@" ;;
-    database) repeat_until '^((holders|a failover) now|the table is upgraded)' command dex-lock "$@" ;;
+    database) repeat_until '^(after )?a failover' command dex-lock "$@" ;;
     init-lock) repeat_until '^$' command dex-lock "$@" ;;
     *) command dex-lock "$@" ;;
   esac
