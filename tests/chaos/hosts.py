@@ -55,9 +55,10 @@ def disk_for(names):
     return (64 << 20) + names * (64 << 10), 8192 + names * 64
 
 
-def missing(kind: str) -> str:
+def missing(kind: str, *parts: str) -> str:
     """Returns the reason why this kind of server cannot run here, or an empty text."""
-    done = subprocess.run([os.path.join(FIXTURES, kind), "available"], capture_output=True, text=True, check=False)
+    done = subprocess.run([os.path.join(FIXTURES, kind), "available", *parts], capture_output=True, text=True,
+                          check=False)
     return (done.stdout + done.stderr).strip() if done.returncode != 0 else ""
 
 

@@ -8,6 +8,7 @@ guardian that was stopped itself cannot stop its command.  Ticks from the stop u
 late then, not wrong, and a resource that compares tokens would refuse them; they are counted.
 """
 
+import math
 import re
 from dataclasses import dataclass, field
 from typing import Any, Optional
@@ -131,6 +132,24 @@ def judge_overlaps(lock, holders, verdict):
             verdict.refused_ticks += len(late)
         if following is None or holder.first < following.first:
             following = holder
+
+
+def judge_sharing(lock: str, holders: list[Holder], facts: dict[str, Any], verdict: Verdict) -> None:
+    """A run's `share` is the part of the lock that it holds. It is 0 for a reader, and absent for an exclusive run.
+
+    A holder was granted after all lower tokens, so each of those that works later was still holding the lock then.
+    """
+    earlier: list[tuple[Holder, dict[str, Any]]] = []
+    for holder, run in runs_by_holder(holders, facts):
+        beside = [(one, its) for one, its in earlier if one.strict and one.strict[-1] >= holder.first]
+        for one, its in beside:
+            if its["from"] > holder.first:
+                verdict.findings.append("lock %s: tokens out of order: %s was requested after %s had started" % (
+                    lock, one.named(), holder.named()))
+        if beside and sum(its.get("share", math.inf) for _, its in [*beside, (holder, run)]) > 1:
+            verdict.findings.append("lock %s: overlap: %s started at %d beside %s" % (
+                lock, holder.named(), holder.first, ", ".join(one.named() for one, _ in beside)))
+        earlier.append((holder, run))
 
 
 def majority_lost(client, facts):
@@ -381,12 +400,15 @@ def judge(lives, facts):
         if lock == shell_holds.LOCK:
             judge_shell_clients(holders, facts, verdict)
         verdict.grants += sum(not is_transfer(holder, verdict) for holder in holders)
-        judge_overlaps(lock, holders, verdict)
+        if any("share" in run for run in facts["runs"] if run["lock"] == lock):
+            judge_sharing(lock, holders, facts, verdict)
+        else:
+            judge_overlaps(lock, holders, verdict)
+            late |= late_guardians(holders)
         judge_gaps(lock, holders, facts, verdict)
         judge_jobs(lock, holders, facts, verdict)
         judge_reservations(lock, holders, facts, verdict)
         judge_replacements(lock, holders, facts, verdict)
-        late |= late_guardians(holders)
     judge_runs(facts, late, verdict)
     judge_changes(facts, verdict)
     return verdict

@@ -75,12 +75,13 @@ class Postgresql(Store):
 
     KIND = "postgresql"
 
-    def __init__(self, host: network.Host, top: str) -> None:
+    def __init__(self, host: network.Host, top: str, max_timeout: int = MAX_TIMEOUT) -> None:
         super().__init__(host, top)
         self.ports = {os.path.join(self.home, str(port)): str(port) for port in (hosts.PORT, hosts.PORT + 1)}
         self.primary, self.standby = self.ports
+        self.pooler: Optional[str] = None
         self.entry = "postgresql://app@%s/app?max_timeout=%ds" % (
-            ",".join("%s:%s" % (self.address, port) for port in self.ports.values()), MAX_TIMEOUT)
+            ",".join("%s:%s" % (self.address, port) for port in self.ports.values()), max_timeout)
 
     def start(self) -> None:
         if self.exists:
@@ -90,6 +91,12 @@ class Postgresql(Store):
             self.control("start", self.primary, self.ports[self.primary])
             self.create_standby()
         self.exists = True
+
+    def add_pooler(self) -> None:
+        """The URL then names only PgBouncer, which is redirected after each promotion."""
+        self.pooler = os.path.join(self.home, "pooler")
+        url = self.control("pooler", self.pooler, str(hosts.PORT + 2), self.primary)
+        self.entry = url + "?" + self.entry.partition("?")[2]
 
     def create_standby(self) -> None:
         self.control("standby", self.standby, self.ports[self.standby], self.primary)
@@ -104,11 +111,14 @@ class Postgresql(Store):
             time.sleep(0.05)
 
     def fail_over(self, standby_is_halted: bool) -> None:
-        self.control("stop", self.primary)
+        self.control("halt", self.primary)
         if standby_is_halted:
             self.control("restart", self.standby)
         self.control("promote", self.standby)
         self.primary, self.standby = self.standby, self.primary
+        if self.pooler:
+            self.control("redirect", self.pooler, self.primary)
+        self.control("stop", self.standby)
         self.create_standby()
 
 
