@@ -11,6 +11,7 @@
 #include "protocol/record/job_client.hpp"
 #include "protocol/record/job_schedule.hpp"
 #include "protocol/record/record_text.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -139,7 +140,7 @@ void log_outcome(Record& record, const Holder& holder, const JobOutcome& outcome
 
 void log_lost_hold(Record& record, const Holder& holder, EndKind how, WallTime now) {
   // A holder that has stored its outcome was only waiting for the end of --min-hold.
-  if (!stored_schedule(record) ||
+  if (!stored_schedule(record) || is_for_unknown_holder(holder) ||
       (record.last_run && record.last_run->token == holder.token.value)) {
     return;
   }

@@ -1,5 +1,7 @@
 #include "protocol/session/heartbeat_reply.hpp"
 
+#include "protocol/record/longer_terms.hpp"
+
 namespace dexlock::phases {
 namespace {
 
@@ -11,6 +13,13 @@ bool is_granted_to_another(const State& state, const SessionSetup& setup,
   const Holder* holder = state.value ? state.value->find(history.token()) : nullptr;
   return holder != nullptr && holder->client != setup.claim.client &&
          (state.accepted > history.ballot() || setup.servers == 1);
+}
+
+// The reply to a raise of the timeouts can arrive after a failover has lost that raise, and after
+// the holder has been resumed with its earlier timeouts. Observers then wait only for those.
+bool lacks_longer_terms(const State& state, const Holder& mine) {
+  const Holder* listed = state.value ? state.value->find(mine.token) : nullptr;
+  return listed != nullptr && !is_as_long(listed->terms, mine.terms);
 }
 
 }  // namespace
@@ -31,6 +40,9 @@ HeartbeatReply classify_heartbeat_reply(const Answer& answer, const SessionSetup
   // it. Observers would then overlook that it has lost this heartbeat in a reboot.
   const Holder* mine = history.record()->find(history.token());
   const bool may_lack_handover = setup.servers > 1 && is_lagging && mine != nullptr && mine->ticket;
+  if (setup.servers == 1 && mine != nullptr && lacks_longer_terms(state, *mine)) {
+    return {.sign = Renewals::Sign::missed};
+  }
 
   HeartbeatReply reply{.lacks_grant = can_accept && is_lagging};
   if (verdict == Verdict::behind || (verdict == Verdict::beating && may_lack_handover)) {

@@ -209,18 +209,15 @@ class CasAdmin final : public ExternalAdmin {
     TRY(check_member(where));
     TRY_ASSIGN(const auto locks, named(read_locks(step.names)));
     // A restore may have lost any use since the backup, but a failover loses only the last moments.
-    RootAncestry restore = root().ancestry;
+    auto restored_at = root().ancestry.restored_at;
     if (root().lineage.timeline == 0 && root().intact_since() > 1) {
       TRY_ASSIGN(const auto wait, named(store_.read_all({kCasWaitKey})));
-      restore = {.promoted_since = root().intact_since(),
-                 .restored_at = wait_start_in(wait.front().text)};
+      restored_at = wait_start_in(wait.front().text);
     }
     std::vector<std::chrono::seconds> times;
     times.reserve(locks.size());
     for (const StoredLock& lock : locks) {
-      const auto used_at = lock.generation < restore.promoted_since
-                               ? std::max(lock.active_at, restore.restored_at)
-                               : lock.active_at;
+      const auto used_at = std::max(lock.active_at, restored_at);
       times.push_back(std::chrono::floor<std::chrono::seconds>(
           std::max(place_.wall_time() - used_at, std::chrono::milliseconds(0))));
     }

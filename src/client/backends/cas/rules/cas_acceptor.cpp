@@ -291,8 +291,9 @@ std::vector<std::string> mailboxes_to_notify(const StoredLock& before, const Sto
 std::chrono::milliseconds leased_span(const StoredLock& lock, const Request& request) {
   const auto* beat = std::get_if<Heartbeat>(&request);
   const Holder* renewed = beat != nullptr ? lock.durable.value->find(beat->token) : nullptr;
-  return renewed != nullptr && !is_stand_in(*renewed) ? span_of(renewed->terms)
-                                                      : asked_span(lock, request);
+  const bool renews =
+      renewed != nullptr && (!is_stand_in(*renewed) || renewed->op == beat->own.grant.op);
+  return renews ? span_of(renewed->terms) : asked_span(lock, request);
 }
 
 bool asks_for_lease(const Request& request) {

@@ -81,11 +81,11 @@ milliseconds own_span_of(const Holder& stand_in) {
 }
 
 // A suspended holder is a stand-in with the token, the operation ID and the timeouts of a holder.
-Holder suspended(Holder holder) {
+Holder suspended(const Record& record, Holder holder) {
   holder.client = {std::string(kStandInClient)};
   holder.terms.claim = {};
   holder.ticket.reset();
-  store_as_exclusive(holder);
+  store_as_exclusive(record, holder);
   return holder;
 }
 
@@ -93,8 +93,8 @@ std::uint64_t next_count(std::uint64_t count) { return std::min(count + 1, kToke
 
 // Only PostgreSQL has timelines.
 std::string forgotten_holder_name(const CasRoot& root) {
-  return root.lineage.timeline > 0 ? "whoever held it before the database's failover or restore"
-                                   : "whoever held it before the restore";
+  return std::string(kUnknownHolder) +
+         (root.lineage.timeline > 0 ? "the database's failover or restore" : "the restore");
 }
 
 // The registry is converted in the same way, so renewals need no registration. The first change in
@@ -127,21 +127,21 @@ StoredLock with_stand_ins(const CasRoot& root, StoredLock lock) {
   record.op = OpId{op_prefix(root) + std::to_string(lock.serial)};
   milliseconds span = root.longest;
   milliseconds own_span{};
+  const std::string unknown = forgotten_holder_name(root);
+  std::string who = unknown;  // A fence hook needs the name of the real holder.
   for (const Holder& holder : holders) {
     span = std::max(span, span_of(holder.terms));
-    if (is_stand_in(holder)) {
-      own_span = std::max(own_span, own_span_of(holder));
-    } else if (is_promoted) {
-      record.holders.push_back(suspended(holder));
+    const bool is_suspended = holder.terms.claim.count() == 0 && holder.who != unknown;
+    if (is_promoted && (!is_stand_in(holder) || is_suspended)) {
+      record.holders.push_back(suspended(record, holder));
     } else {
-      own_span = std::max(own_span, span_of(holder.terms));
+      own_span =
+          std::max(own_span, is_stand_in(holder) ? own_span_of(holder) : span_of(holder.terms));
+      who = holder.who != unknown ? holder.who : who;
     }
   }
   if (!root.settled || !holders.empty()) {
-    // A fence hook needs the name of the real holder.
-    const bool names_holder = record.holders.empty() && !holders.empty();
-    add_stand_in(record, root.epoch, span, own_span,
-                 names_holder ? holders.back().who : forgotten_holder_name(root));
+    add_stand_in(record, root.epoch, span, own_span, std::move(who));
   }
   while (record.holders.size() > 1 && !can_be_read_back(record)) {
     record.holders.erase(record.holders.begin());
@@ -195,7 +195,7 @@ StoredLock after_the_wait(const CasRoot& root, StoredLock lock) {
   if (!has_stand_in(record)) {
     for (Holder& holder : record.holders) {
       holder.mode = granted_mode(record, holder);
-      holder.weight = std::max(holder.weight, 1U);
+      holder.weight = granted_weight(record, holder);
     }
   }
   lock.beats.erase_if([&](const auto& beat) { return record.find(beat.first) == nullptr; });
@@ -227,7 +227,7 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
                  forgotten_holder_name(root));
   } else if (was_deleted && !moved) {
     add_stand_in(record, root.epoch, bounds.longest, std::max(bounds.longest, milliseconds(1)),
-                 "whoever held it before its record was deleted");
+                 std::string(kUnknownHolder) + "its record was deleted");
   }
   // The ballot stays zero. This count depends on the floor, so a client must not save it as a
   // token.
