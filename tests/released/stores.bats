@@ -343,7 +343,7 @@ restore_table() { # SAMPLE
   run dex-lock check --json nightly
   [[ $output == *'"schedule":{"expression":"7 3 * * *","zone":"UTC"'* ]]
   dex-lock list | grep -q '^twice  *free .*failed with exit status 1 on web1.*last success: 2026-12-29'
-  dex-lock doctor | grep -q 'blocks all locks for 15 min'
+  dex-lock doctor | grep -q 'blocked for 15 min'
   [ "$(released_token --timeout 15min long)" = 2 ]
 }
 

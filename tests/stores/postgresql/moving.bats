@@ -16,7 +16,7 @@ teardown_file() { postgresql_teardown_file; }
 setup() {
   postgresql_setup
   commands_setup "$URL"
-  sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA IF EXISTS staging, production, shop_locks CASCADE'
+  sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA IF EXISTS staging, production, shop, shop_locks CASCADE'
 }
 
 teardown() {
@@ -93,6 +93,29 @@ table_in_public() { # [COLLATION]
   sql -c 'DROP TABLE staging.dex_lock' -c 'CREATE SCHEMA locks AUTHORIZATION app' -c 'ALTER TABLE production.dex_lock SET SCHEMA locks'
   run -125 on_new_host token_at "$staging"
   [[ $output == *'keeps locks in locks.dex_lock'* ]]
+}
+
+@test "a search path whose schema does not exist yet gets a table beside it" {
+  local shop="$URL?options=-csearch_path%3DSHOP,public"
+  [ "$(token_at "$shop")" = 1 ]
+  [ "$(schemas_with_table)" = shop_locks ]
+  sql -U app -c 'CREATE SCHEMA shop'
+  [ "$(token_at "$shop")" = 2 ]
+  run -125 token_at "$URL?options=-csearch_path%3Dstaging,public"
+  [[ $output == *'keeps locks in shop_locks.dex_lock'* ]]
+}
+
+@test "an older dump that brings the table back into public does not divert any client" {
+  table_in_public
+  token_at "$URL"
+  postgresql client "$SERVER" pg_dump --table public.dex_lock >dump
+  dex-lock database --upgrade --yes
+  [ "$(token_at "$URL")" = 2 ]
+  sql -o /dev/null <dump
+  [ "$(token_at "$URL?lock_schema=locks")" = 3 ]
+  [[ $(dex-lock doctor --clock-time 0) == *'table locks.dex_lock'*'separate lock tables (public)'* ]]
+  [ "$(token_at "$URL")" = 4 ]
+  [ "$(token_at "$URL?lock_schema=public")" = 5 ]
 }
 
 start_together() { # COUNT URL

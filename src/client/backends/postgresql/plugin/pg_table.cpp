@@ -29,6 +29,15 @@ constexpr const char* kPgApplicationGrants =
     "defaclrole, 'ALL' FROM d UNION SELECT datdba, 'ALL' FROM pg_catalog.pg_database WHERE datname "
     "= current_database()";
 
+// Returns a schema for the table that is named after the first one in the search path. That one may
+// not exist before the application's first migration.
+constexpr const char* kPgSchemaBesidePath =
+    "SELECT quote_ident((name || '_locks')::name) FROM (SELECT btrim(CASE WHEN word ~ '\"' THEN "
+    "word ELSE lower(word) END, ' \"') AS name FROM "
+    "unnest(string_to_array(current_setting('search_path'), ',')) WITH ORDINALITY AS path (word, "
+    "place) WHERE word !~ '^[ \"]*($|[$]user|pg_)' ORDER BY place LIMIT 1) AS first WHERE name <> "
+    "'public'";
+
 // Clients create and move tables one at a time, under the advisory lock whose key spells
 // "dex_lock". The connection reads committed data, so `body` sees what the previous client did.
 PgStatement exclusive_block(const std::string& body) {
@@ -87,12 +96,6 @@ std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schema
               : " | for separate locks, create a second table: " + table_definition(selected)));
 }
 
-std::unexpected<Error> no_usable_schema() {
-  return fail(Errc::bad_config,
-              "the URL's search path has no schema that this user may use; create the schema and "
-              "grant access to it, or set lock_schema");
-}
-
 }  // namespace
 
 // The two collations are the database's default and "C".
@@ -144,8 +147,8 @@ void PgTable::search(const std::optional<std::string>& path) {
           "pg_catalog.pg_collation AS c ON c.oid = attcollation WHERE attrelid = pg_class.oid AND "
           "attname = 'key' AND NOT collisdeterministic) FROM {} UNION ALL VALUES ('requested', "
           "quote_ident(nullif($1, '')), 0, false, false), ('user', quote_ident(current_user), 0, "
-          "false, false) ORDER BY 3, 2",
-          kPgMovedComment, kPgLockTables),
+          "false, false), ('beside', coalesce(({}), '{}'), 0, false, false) ORDER BY 3, 2",
+          kPgMovedComment, kPgLockTables, kPgSchemaBesidePath, kPgDefaultSchema),
       {address_.lock_schema}};
   if (path) {
     query.before = "SELECT set_config('search_path', " + pg_literal(*path) + ", true)";
@@ -162,11 +165,14 @@ void PgTable::search(const std::optional<std::string>& path) {
       return;
     }
     Schemas schemas;
+    schemas.is_path_from_options = search_path_in(rows->options).has_value();
     for (int row = 0; row < rows->rows(); ++row) {
       const std::string kind = rows->at(row, 0);
       const std::string name = rows->at(row, 1);
       if (kind == "path" || kind == "table") {
         (kind == "path" ? schemas.path : schemas.with_table).push_back(name);
+      } else if (kind == "beside") {
+        schemas.beside_path = name;
       } else {
         (kind == "user" ? schemas.user : schemas.requested) = name;
       }
@@ -187,12 +193,17 @@ void PgTable::search(const std::optional<std::string>& path) {
 void PgTable::choose(const Schemas& schemas, bool has_own_path) {
   const bool has_request = !schemas.requested.empty();
   std::vector<std::string> candidates = has_request ? std::vector{schemas.requested} : schemas.path;
-  std::string home = candidates.empty() ? "" : candidates.front();  // A new table goes here.
-  if (const auto at = std::ranges::find(candidates, "public"); at != candidates.end()) {
-    candidates.insert(std::next(at), schemas.moved);
+  std::string home = schemas.requested;  // A new table goes here.
+  if (!has_request) {
+    home = candidates.emplace_back(has_own_path ? schemas.beside_path : kPgDefaultSchema);
+    // With such a URL, version 0.8.0 would create a second table if it found none in the path.
+    if (has_own_path && schemas.is_path_from_options && candidates.front() != "public") {
+      home = candidates.front();
+    }
   }
-  if (!has_request && (!has_own_path || home == "public")) {
-    home = candidates.emplace_back(kPgDefaultSchema);
+  // The moved table comes first, because an older dump can bring back a copy of it in public.
+  if (const auto at = std::ranges::find(candidates, "public"); at != candidates.end()) {
+    candidates.insert(at, schemas.moved);
   }
   const bool takes_any = !has_request && !has_own_path;
   if (takes_any && schemas.with_table.size() == 1) {
@@ -214,8 +225,6 @@ void PgTable::choose(const Schemas& schemas, bool has_own_path) {
     finish({});
   } else if (!schemas.with_table.empty()) {
     finish(table_is_elsewhere(schemas.with_table, takes_any ? "" : home));
-  } else if (home.empty()) {
-    finish(may_create_ ? no_usable_schema() : Result<void>());
   } else {
     create(home, schemas.user);
   }
@@ -255,10 +264,6 @@ std::optional<Error> PgTable::creation_error(const Result<PgOutcome>& done) cons
 
 // Only the inner block is rolled back, so the commit still needs the disk and the standby.
 void PgTable::try_creation(const Handler& handler) {
-  if (creation_.empty()) {
-    handler(no_usable_schema());
-    return;
-  }
   pool_.call(exclusive_block("BEGIN " + creation_ +
                              " RAISE SQLSTATE 'DXL01'; EXCEPTION WHEN SQLSTATE 'DXL01' THEN END;"),
              [this, handler](const Result<PgOutcome>& done) {

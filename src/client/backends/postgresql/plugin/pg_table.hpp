@@ -60,6 +60,8 @@ class PgTable {
     std::string moved;                 // The table in this schema was moved out of public.
     std::string requested;             // This is lock_schema.
     std::string user;
+    std::string beside_path;  // A URL with its own search path may also use this schema.
+    bool is_path_from_options = false;
   };
 
   void search(const std::optional<std::string>& path = {});
@@ -72,7 +74,7 @@ class PgTable {
   const PgAddress address_;
   const bool may_create_;
   int creations_ = 0;
-  std::string creation_;  // These statements create the table, if there is a schema for it.
+  std::string creation_;  // These statements create the table.
   std::string grant_;     // These statements allow the user to do that.
   std::string name_;
   bool is_found_ = false;  // This is false during a search, until a login has found the table.
