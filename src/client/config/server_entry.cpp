@@ -91,8 +91,8 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
   if (syntax.may_have_password) {
     return backend->parse(text, scheme);
   }
-  if (scheme == "jdbc:postgresql" ||
-      (scheme.empty() && !text.starts_with('-') && text.contains('='))) {
+  if (scheme.empty() && !text.starts_with('-') &&
+      (text.contains('=') || text.starts_with("jdbc:postgresql:"))) {
     return refuse_entry(
         text,
         "dex-lock does not read this form of connection string; for PostgreSQL, use "
@@ -129,6 +129,9 @@ Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::str
 }
 
 std::string_view without_driver(std::string_view scheme) {
+  if (scheme == "jdbc:postgresql" || scheme == "postgis") {
+    return "postgresql";
+  }
   const std::string_view name = scheme.substr(0, scheme.find('+'));
   const bool has_driver =
       (name == "postgresql" || name == "postgres") && scheme.size() > name.size() + 1 &&

@@ -53,8 +53,8 @@ Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::str
 // Returns advice that lists every form of address.
 [[nodiscard]] std::string address_forms();
 
-// SQLAlchemy names its driver in the scheme, as in postgresql+psycopg. This removes the driver from
-// PostgreSQL's schemes, and returns any other text unchanged.
+// Some schemes name a driver, as postgresql+psycopg, jdbc:postgresql and postgis do. This returns
+// PostgreSQL's own scheme for those, and any other text unchanged.
 [[nodiscard]] std::string_view without_driver(std::string_view scheme);
 
 }  // namespace dexlock

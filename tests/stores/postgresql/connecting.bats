@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster.bash
 load ../../lib/json.bash
+load ../../lib/served.bash
 load ../../lib/holders.bash
 load ../../lib/postgresql.bash
 load ../../lib/shell_client.bash
@@ -30,9 +31,15 @@ sql() {
   postgresql sql "$SERVER" "$@"
 }
 
-# Runs the SQL that the manual gives to administrators, for the user guarded.
+# Creates the table as an administrator would, for the user guarded.
 create_table_by_hand() {
-  sed -n '/^CREATE TABLE dex_lock/,/^```/{/^```/d;s/ TO app;/ TO guarded;/;p}' "$BATS_TEST_DIRNAME/../../../docs/postgresql.md" | sql
+  sql -c 'CREATE SCHEMA locks' -c 'GRANT USAGE ON SCHEMA locks TO guarded, app' \
+    -c 'CREATE TABLE locks.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, value text NOT NULL)' \
+    -c 'GRANT SELECT, INSERT, UPDATE, DELETE ON locks.dex_lock TO guarded'
+}
+
+lock_tables() {
+  sql -c "SELECT schemaname FROM pg_tables WHERE tablename = 'dex_lock' ORDER BY 1"
 }
 
 guarded_url() { # [PASSWORD]
@@ -52,7 +59,7 @@ start_pooler() {
   [ "$output" = "report 1" ]
   DEXLOCK_SERVERS=postgres://${URL#*://} run -0 on_new_host dex-lock run --try nightly -- bin/report.sh
   [ "$output" = "report 2" ]
-  [ "$(sql -c "SELECT string_agg(tablename, ' ') FROM pg_tables WHERE schemaname = 'public'")" = dex_lock ]
+  [ "$(lock_tables)" = locks ]
 }
 
 @test "commands that only read do not create the table" {
@@ -60,7 +67,7 @@ start_pooler() {
   dex-lock list
   dex-lock show job
   dex-lock history job
-  [ -z "$(sql -c "SELECT to_regclass('dex_lock')")" ]
+  [ -z "$(lock_tables)" ]
 }
 
 @test "the PG variables and .pgpass complete the URL" {
@@ -77,50 +84,36 @@ start_pooler() {
   [ "$(sql -c "SELECT DISTINCT usename FROM pg_stat_activity WHERE application_name = 'mine'")" = guarded ]
 }
 
-@test "each schema has its own locks" {
-  sql -c 'CREATE SCHEMA other AUTHORIZATION app'
-  start_holder holder job
-  configured "$URL?options=-csearch_path%3Dother"
-  [ "$(next_token --try job)" -eq 1 ]
-  sql -c 'DROP TABLE other.dex_lock' -c 'DROP SCHEMA other'
-}
-
-waits_for_table() { # CLIENTS
-  [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND usename = 'app'")" -ge "$1" ]
-}
-
-@test "clients that create the table concurrently share one group" {
-  local name
-  # An open transaction holds up every CREATE TABLE, and all of them race when it is rolled back.
-  beside blocker "$BATS_TEST_DIRNAME/../../servers/postgresql" sql "$SERVER" -c BEGIN -c 'CREATE TABLE dex_lock ()' \
-    -c "\\! touch $PLACE/blocking; until [ -e $PLACE/go ]; do /bin/sleep 0.05; done" -c ROLLBACK
-  eventually test -e blocking
-  for name in a b c d e f; do
-    on_host "$name" beside "$name" dex-lock run job -- printenv DEXLOCK_TOKEN
+@test "the URLs of other drivers lead to the same locks as the plain URL, also behind PgBouncer" {
+  local url count=0
+  start_pooler
+  for url in "$URL?schema=public" "$URL" "$(<conf/lock_servers)?schema=public&pgbouncer=true&connection_limit=1" \
+    "postgis://${URL#*://}?pool=5&encoding=unicode" "jdbc:postgresql://${URL#*@}?user=app&loginTimeout=5"; do
+    [ "$(DEXLOCK_SERVERS=$url on_new_host next_token job)" -eq $((++count)) ]
   done
-  eventually waits_for_table 6
-  touch go
-  for name in a b c d e f; do ends_with 0 "$name"; done
-  [ "$(sort -u ./[a-f].out | wc -l)" -eq 6 ]
+  [ "$(lock_tables)" = locks ]
 }
 
-@test "a user who may not create tables is referred to the manual, whose SQL is enough" {
-  configured "$(guarded_url "$PASSWORD")"
-  run -77 get-lock job
-  [[ $output == *"permission denied for schema public"*"docs/postgresql.md"* ]]
-  create_table_by_hand
-  check_arrival_order
-  dex-lock doctor
-  run -0 dex-lock prune --idle 0 --yes
-  [[ $output == *"removed 1 lock" ]]
+@test "two schemas in URLs do not share their locks, also behind PgBouncer" {
+  local name
+  for name in staging production; do
+    sql -c "CREATE SCHEMA $name AUTHORIZATION app" -c 'SET ROLE app' \
+      -c "CREATE TABLE $name.dex_lock (key text COLLATE \"C\" PRIMARY KEY, version bigint NOT NULL, value text NOT NULL)"
+  done
+  start_pooler
+  [ "$(DEXLOCK_SERVERS="$URL?schema=staging" next_token job)" -eq 1 ]
+  [ "$(DEXLOCK_SERVERS="$(<conf/lock_servers)?currentSchema=staging" next_token job)" -eq 2 ]
+  [ "$(DEXLOCK_SERVERS="$(<conf/lock_servers)?schema=production" next_token job)" -eq 1 ]
+  sql -c 'DROP TABLE production.dex_lock'
+  DEXLOCK_SERVERS="$URL?schema=production" run on_new_host next_token job
+  [ "$output" != 3 ]
+  sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA staging, production CASCADE'
 }
 
-@test "the manual describes the table that dex-lock creates" {
-  local created
-  next_token job
-  created=$(sql -c '\d dex_lock' -c 'DROP TABLE dex_lock')
-  create_table_by_hand
-  [ "$(sql -c '\d dex_lock')" = "$created" ]
+@test "Aurora is refused" {
+  sql -c "CREATE FUNCTION public.aurora_version() RETURNS text LANGUAGE sql RETURN '15.4.0'"
+  run -125 next_token job
+  [[ $output == *"Aurora is not supported"* && -z $(lock_tables) ]]
 }
 
 @test "a missing permission is an error with the fix, even for a run that would wait" {
@@ -149,12 +142,12 @@ waits_for_table() { # CLIENTS
   configured "$URL?colour=blue"
   run -78 get-lock job
   [[ $output == *'URL parameter "colour"'* ]]
-  configured "$URL?ssl=require"
+  configured "$URL?ssl=maybe"
   run -78 get-lock job
   [[ $output == *"replace it with sslmode"* ]]
-  configured "$URL?password=x&schema=public"
+  configured "$URL?schema=a&options=-csearch_path%3Db"
   run -78 get-lock job
-  [[ $output == *'URL parameter "schema"'*lock_schema=* ]]
+  [[ $output == *"search path both in options and"* ]]
   sql -c 'ALTER ROLE guarded CONNECTION LIMIT 0'
   configured "$(guarded_url "$PASSWORD")"
   run -124 next_token --try job
@@ -221,6 +214,11 @@ assert_password_is_hidden() {
       run ! within "$PATIENCE" dex-lock $words
       echo "$output" >>printed
     done
+  done
+  for entry in "password=${PASSWORD}x&schema=public" 'password=Hunter2&Secret=x' 'password=Hunter2&ssl=Secret'; do
+    configured "jdbc:postgresql://$at/app?user=guarded&$entry"
+    run ! within "$PATIENCE" dex-lock doctor
+    echo "$output" >>printed
   done
   assert_password_is_hidden
 }
@@ -355,6 +353,15 @@ log_statements() {
   [[ $output == *max_timeout* ]]
 }
 
+@test "replies arrive completely from a proxy that sends full TLS records" {
+  authority proxy
+  beside proxy python3 "$BATS_TEST_DIRNAME/full_records.py" "$PORT" proxy.pem proxy.key
+  eventually test -s proxy.out
+  configured "postgresql://app@127.0.0.1:$(<proxy.out)/app?sslmode=require"
+  [ "$(next_token --wait "$PATIENCE" job)" -eq 1 ]
+  [[ $(dex-lock list --patience 60) == *job* ]]
+}
+
 # Sets SILENT to a port that accepts connections and never answers.
 start_silent_host() {
   beside silent python3 -S -c 'import signal, socket
@@ -419,15 +426,6 @@ has_connections() { # COUNT
   eventually has_connections 21
   end_holder holder
   for name in w{1..23}; do ends_with 0 "$name"; done
-}
-
-@test "without a table, status checks that this user could create one" {
-  DEXLOCK_SERVERS="$URL?lock_schema=new" dex-lock status
-  [ -z "$(sql -c "SELECT to_regnamespace('new')")" ]
-  configured "$(guarded_url "$PASSWORD")"
-  run ! dex-lock status
-  [[ $output == *"permission denied for schema public"* ]]
-  dex-lock list
 }
 
 @test "locks work without access to the server's statistics" {

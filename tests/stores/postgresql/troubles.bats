@@ -255,14 +255,47 @@ has_blocked_sessions() { # COUNT
   grep -q 'may not be replicated.*check the standby' setter.err
 }
 
-# bats test_tags=long
-@test "with TLS, the certificate is verified, and a list of several pages arrives completely" {
+enable_tls() {
   authority ca
   authority stranger
   certificate server ca IP:127.0.0.1,DNS:db.example
   install -m 600 -o "$(stat -c %u "$PRIMARY/files/data")" server.key "$PRIMARY/files/data/server.key"
   install -m 644 server.pem "$PRIMARY/files/data/server.crt"
   set_setting ssl on
+}
+
+# Root can read every directory, unless it gives up these capabilities.
+without_privileges() {
+  local drop=()
+  [ "$EUID" -ne 0 ] || drop=(setpriv --bounding-set '-dac_override,-dac_read_search')
+  "${drop[@]}" "$@"
+}
+
+@test "verify-full uses the system's authorities, and an unreadable home does not prevent TLS" {
+  local query
+  enable_tls
+  printf '%s\n' 'hostssl all app all trust' 'host all postgres all trust' >"$PRIMARY/files/data/pg_hba.conf"
+  postgresql restart "$PRIMARY" fast
+  export SSL_CERT_FILE=$PLACE/ca.pem DEXLOCK_STATE=$PLACE/state
+  mkdir -m 0 closed
+  for query in sslmode={prefer,require,verify-full} sslrootcert=system; do
+    DEXLOCK_SERVERS="$URL?$query" HOME=$PLACE/closed without_privileges dex-lock run --wait "$PATIENCE" job -- true
+  done
+  for query in sslmode=verify-full sslrootcert=system ssl=true; do
+    DEXLOCK_SERVERS="$URL?$query" SSL_CERT_FILE=$PLACE/stranger.pem run -125 next_token job
+    [[ $output == *"certificate verify failed"*"set sslrootcert"* ]]
+  done
+  DEXLOCK_SERVERS="$URL?sslmode=verify-ca" run -125 next_token job
+  [[ $output == *"set sslrootcert"* && $output != *disable* ]]
+  # The user's own authority replaces those of the system.
+  install -D stranger.pem "$HOME/.postgresql/root.crt"
+  DEXLOCK_SERVERS="$URL?sslmode=verify-full" run -125 next_token job
+  [[ $output == *"certificate verify failed"* ]]
+}
+
+# bats test_tags=long
+@test "with TLS, the certificate is verified, and a list of several pages arrives completely" {
+  enable_tls
   configured "$URL?sslmode=verify-full&sslrootcert=$PLACE/stranger.pem"
   run -78 get-lock job
   [[ $output == *"certificate verify failed"* ]]
@@ -282,7 +315,7 @@ has_blocked_sessions() { # COUNT
   local since
   configured "$URL?max_timeout=${MAX_TIMEOUT}s"
   next_token --timeout 6 job
-  postgresql client "$PRIMARY" pg_dump --clean --table dex_lock >dump.sql
+  postgresql client "$PRIMARY" pg_dump --clean --table locks.dex_lock >dump.sql
   next_token --timeout 6 job
   start_worker 6
   sql -o /dev/null --single-transaction -f dump.sql
@@ -298,7 +331,7 @@ has_blocked_sessions() { # COUNT
   local since
   configured "$URL?max_timeout=${MAX_TIMEOUT}s"
   next_token --timeout 6 job
-  postgresql client "$PRIMARY" pg_dump --table dex_lock >dump.sql
+  postgresql client "$PRIMARY" pg_dump --schema locks >dump.sql
   STANDBY_URL=$(postgresql start "$STANDBY" 0)
   postgresql sql "$STANDBY" -o /dev/null -f dump.sql
   start_worker 6
@@ -320,7 +353,7 @@ has_standby() {
 @test "doctor reports what endangers the guarantee" {
   next_token job
   run -0 dex-lock doctor
-  [[ $output == *"PostgreSQL "*"table public.dex_lock"* && $output != *standby* ]]
+  [[ $output == *"PostgreSQL "*"table locks.dex_lock"* && $output != *standby* ]]
   postgresql standby "$STANDBY" 0 "$PRIMARY"
   eventually has_standby
   [ "$(grade_of 'standbys are asynchronous')" = warn ]

@@ -6,6 +6,9 @@
 #include <array>
 #include <vector>
 
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "client/backends/postgresql/driver_parameters.hpp"
 #include "client/config/url_parts.hpp"
 #include "net/host_port.hpp"
 #include "os/duration_text.hpp"
@@ -40,12 +43,13 @@ bool may_expose_password(std::string_view url, std::string_view hosts) {
 // The other parameters would only make every message longer.
 bool selects_locks(std::string_view name) {
   return name == "host" || name == "hostaddr" || name == "port" || name == "dbname" ||
-         name == "service" || name == "options" || name == "user" || name == "lock_schema";
+         name == "service" || name == "options" || name == "user" || name == "lock_schema" ||
+         name == "search_path";
 }
 
 // An @ in any other parameter probably ends a password that has an unescaped ? in it.
 bool has_stray_at(std::string_view parameter) {
-  constexpr std::array<std::string_view, 14> kFreeTexts{"user=",
+  constexpr std::array<std::string_view, 15> kFreeTexts{"user=",
                                                         "password=",
                                                         "passfile=",
                                                         "host=",
@@ -53,6 +57,7 @@ bool has_stray_at(std::string_view parameter) {
                                                         "service=",
                                                         "options=",
                                                         "application_name=",
+                                                        "ApplicationName=",
                                                         "fallback_application_name=",
                                                         "requirepeer=",
                                                         "krbsrvname=",
@@ -107,16 +112,18 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
       std::ranges::any_of(parameters, has_stray_password)) {
     return refuse_postgresql("write ? before the first parameter, and & between parameters");
   }
+  if (!std::ranges::all_of(parameters, [](std::string_view one) { return one.contains('='); })) {
+    return refuse_postgresql("each parameter must be NAME=VALUE; write & in a value as %26");
+  }
+  TRY_ASSIGN(const auto translated,
+             translate_driver_parameters(parameters, ascii_lowercase(url).starts_with("jdbc:")));
   ServerEntry entry;
   entry.shown = fmt::format("postgresql://{}{}{}", user, user.empty() ? "" : "@", hosts);
   entry.address = fmt::format("postgresql://{}", place);
   entry.max_timeout = kDefaultMaxTimeout;
   bool follows_secret = false;  // An unescaped & splits a password into parameters.
-  for (const std::string_view parameter : parameters) {
+  for (const std::string_view parameter : translated) {
     const std::string_view name = parameter.substr(0, parameter.find('='));
-    if (name == parameter) {
-      return refuse_postgresql("each parameter must be NAME=VALUE; write & in a value as %26");
-    }
     if (name == "max_timeout") {
       const auto limit =
           parse_duration(parameter.substr(name.size() + 1), {.min = std::chrono::seconds(1)}, name);

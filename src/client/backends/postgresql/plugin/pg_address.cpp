@@ -7,6 +7,8 @@
 #include <map>
 #include <memory>
 
+#include "net/percent_encoding.hpp"
+
 namespace dexlock {
 
 std::optional<PgSettings> take_pg_settings(PQconninfoOption* options) {
@@ -52,25 +54,19 @@ std::string folded_setting(std::string name) {
 }
 
 // An unescaped & splits a password, so a name that follows a secret may be a part of it.
-Error parameter_error(const std::string& name, std::size_t after_secret) {
+Error parameter_error(const std::string& name, bool follows_secret) {
   if (settings_in("postgresql://?" + name + "=1")) {
     return {Errc::bad_config, "the URL parameter " + name + " has an invalid value; write = as " +
                                   "%3D and % as %25"};
   }
-  if (name == "ssl") {  // Simply removing it could drop a requirement for TLS.
+  if (follows_secret) {
     return {Errc::bad_config,
-            "libpq does not know the URL parameter \"ssl\"; replace it with sslmode, as in "
-            "sslmode=require"};
-  }
-  const bool is_schema = name == "schema" || name == "currentSchema" || name == "search_path";
-  if (after_secret > 0 && !is_schema && name != "pgbouncer") {
-    return {Errc::bad_config, "libpq does not know parameter " + std::to_string(after_secret) +
-                                  " after the password; remove it from the URL, or write & in the "
-                                  "password as %26"};
+            "dex-lock does not know a URL parameter after the password; remove it, "
+            "or write & in the password as %26; to see its name, put the password last"};
   }
   return {Errc::bad_config,
-          "libpq does not know the URL parameter \"" + name + "\"; remove it" +
-              (is_schema ? " (lock_schema=NAME selects the schema of the locks)" : "")};
+          "dex-lock does not know the URL parameter \"" + name +
+              "\", which might select other locks or a security setting; correct or remove it"};
 }
 
 Result<std::string> decoded_schema(const std::string& value) {
@@ -91,7 +87,7 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
   PgAddress address;
   address.url = url.substr(0, url.find('?'));
   url.remove_prefix(std::min(address.url.size() + 1, url.size()));
-  std::size_t after_secret = 0;
+  bool follows_secret = false;
   for (const std::string& parameter : pg_split('&', url)) {
     const std::string name = parameter.substr(0, parameter.find('='));
     if (parameter.starts_with("lock_schema=")) {
@@ -103,23 +99,15 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
         return fail(Errc::bad_config, "the URL has lock_schema twice; remove one of them");
       }
       address.lock_schema = *schema;
-    } else if (name == "lock_schema_check") {
-      if (parameter != "lock_schema_check=strict") {
-        return fail(Errc::bad_config, "lock_schema_check can only be strict; correct or remove it");
-      }
-      address.is_strict = true;
+    } else if (parameter.starts_with("search_path=")) {
+      address.search_path = percent_decoded(parameter.substr(name.size() + 1));
     } else if (settings_in("postgresql://?" + parameter)) {
       address.url += (address.url.contains('?') ? '&' : '?') + parameter;
     } else {
-      return std::unexpected(parameter_error(name, after_secret));
+      return std::unexpected(parameter_error(name, follows_secret));
     }
-    if (after_secret > 0 || name.contains("password") || name.contains("secret") ||
-        name.contains('%')) {
-      ++after_secret;
-    }
-  }
-  if (address.is_strict && address.lock_schema.empty()) {
-    return fail(Errc::bad_config, "lock_schema_check needs lock_schema; add that to the URL");
+    follows_secret = follows_secret || name.contains("password") || name.contains("secret") ||
+                     name.contains('%');
   }
   const auto settings = settings_in(address.url);
   if (!settings) {
@@ -127,6 +115,11 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
                 "libpq cannot parse the URL; percent-encode special characters, such as % as %25");
   }
   address.has_options = settings->contains("options");
+  if (address.search_path && settings->contains("options") &&
+      search_path_in(settings->at("options"))) {
+    return fail(Errc::bad_config,
+                "the URL sets a search path both in options and in another parameter; remove one");
+  }
   return address;
 }
 

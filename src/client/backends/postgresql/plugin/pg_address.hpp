@@ -18,10 +18,9 @@ namespace dexlock {
 struct PgAddress {
   std::string url;          // This is for libpq, so it has no lock_schema.
   std::string lock_schema;  // This is empty if the URL has none.
+  // This comes from a parameter such as Prisma's schema. A pooler would refuse it at login.
+  std::optional<std::string> search_path;
   bool has_options = false;
-  // A Client's option lock_schema adds lock_schema_check=strict. The client then refuses its schema
-  // while the search path leads to another table.
-  bool is_strict = false;
 };
 
 [[nodiscard]] Result<PgAddress> parse_pg_address(std::string_view url);

@@ -29,6 +29,7 @@ constexpr std::chrono::milliseconds kPgBlockedPauseMin{100};
 constexpr std::chrono::milliseconds kPgBlockedPauseMax{1000};
 // While the standby is missing, a pooled commit keeps a session of the application for this long.
 constexpr std::chrono::milliseconds kPgPooledStandbyWait{3500};
+constexpr std::chrono::milliseconds kPgRereadPauseMax{500};
 
 // PQcancel has no timeout, so it must not block the thread that makes the next connection.
 void cancel_statement(PGconn* connection) {
@@ -126,7 +127,7 @@ void PgConnection::start(PgSession session) {
     events_.on_end({Errc::io, "cannot watch the connection; check the limit on open files"});
     return;
   }
-  watch_->when_readable([this] { receive(); });
+  await_input();
   health_.on_login();
   events_.on_ready();
 }
@@ -160,8 +161,8 @@ bool PgConnection::queue(Step step, const char* text) {
 
 bool PgConnection::queue_preamble() {
   const auto set = [this](const char* text) { return queue(Step::setting, text); };
-  if (is_pooled_ && !(std::ranges::all_of(kPgPreamble, set) &&
-                      (statement_.before.empty() || set(statement_.before.c_str())))) {
+  if ((is_pooled_ && !std::ranges::all_of(kPgPreamble, set)) ||
+      (!statement_.before.empty() && !set(statement_.before.c_str()))) {
     return false;
   }
   // The server must send its health early, because the commit may never end.
@@ -210,17 +211,25 @@ void PgConnection::flush() {
   }
 }
 
-void PgConnection::receive() {
-  // A TLS record can be larger than what one call consumes, and the socket does not show the rest.
-  constexpr int kReadsMax = 3;
+void PgConnection::await_input() {
+  watch_->when_readable([this] {
+    await_input();
+    receive(std::chrono::milliseconds(1));
+  });
+}
+
+void PgConnection::receive(std::chrono::milliseconds pause) {
   PGconn* raw = connection_.get();
-  for (int read = 0; read < kReadsMax && (read == 0 || PQisBusy(raw) != 0); ++read) {
-    if (PQconsumeInput(raw) == 0) {
-      end();
-      return;
-    }
+  if (PQconsumeInput(raw) == 0) {
+    end();
+    return;
   }
-  watch_->when_readable([this] { receive(); });
+  // Any read can leave a part of a TLS record in OpenSSL, where neither the socket nor libpq shows
+  // it. So the reads continue, with growing pauses, until the reply is complete.
+  if (handler_ && PQsslInUse(raw) != 0) {
+    reread_ =
+        loop_.after(pause, [this, pause] { receive(std::min(2 * pause, kPgRereadPauseMax)); });
+  }
   // In a pipeline, a null result follows each statement. A second one means that nothing is left.
   for (int nulls = 0; handler_ && nulls < 2 && PQisBusy(raw) == 0;) {
     std::unique_ptr<PGresult, void (*)(PGresult*)> next(PQgetResult(raw), PQclear);
@@ -270,6 +279,7 @@ void PgConnection::limit_pooled_wait() {
 
 void PgConnection::on_result(std::shared_ptr<PGresult> result) {
   standby_limit_.reset();
+  reread_.reset();
   if (std::exchange(must_repeat_, false)) {
     transmit();
     return;
@@ -310,6 +320,7 @@ void PgConnection::give_up(const Error& why) {
   watch_.reset();
   standby_limit_.reset();
   retry_.reset();
+  reread_.reset();
   alive_.forget();
   events_.on_end(why);
 }

@@ -34,7 +34,7 @@ struct PgStatement {
   // If this is set, the connection reports notifications, and then its own end as an empty text.
   // Behind a pooler, the statement is skipped, because other clients would get its session.
   std::function<void(std::string_view)> on_notification = {};
-  std::string before = {};  // Behind a pooler, this runs first, in the same transaction.
+  std::string before = {};  // This runs first, in the same transaction.
   // If this is set, it supplies the statement once a connection is free. If that statement has no
   // text, nothing is sent and the outcome is empty.
   std::function<PgStatement()> compose = {};
@@ -85,7 +85,8 @@ class PgConnection {
   [[nodiscard]] bool queue_statement();
   void transmit();
   void flush();
-  void receive();
+  void await_input();
+  void receive(std::chrono::milliseconds pause);
   void on_step(std::shared_ptr<PGresult> result);
   void limit_pooled_wait();
   void on_result(std::shared_ptr<PGresult> result);
@@ -106,6 +107,7 @@ class PgConnection {
   PgStatement statement_;
   std::chrono::steady_clock::time_point sent_at_;
   PluginLoop::Timer retry_;
+  PluginLoop::Timer reread_;
   std::deque<Step> steps_;
   bool must_repeat_ = false;  // An optional step has failed, so the statement has not run.
   std::function<void(PgOutcome)> handler_;

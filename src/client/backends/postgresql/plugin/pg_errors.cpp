@@ -78,7 +78,8 @@ PgLoginMessage parse_login_message(std::string_view rest) {
   while (!rest.empty()) {
     std::string line(rest.substr(0, rest.find('\n')));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-    if (line.starts_with("LOCATION:")) {
+    // After a missing authority, libpq advises turning the verification off.
+    if (line.starts_with("LOCATION:") || line.starts_with("Either provide the file")) {
       continue;
     }
     const std::size_t start = std::min(line.find(kSeparator), line.size()) + kSeparator.size();
@@ -104,6 +105,12 @@ Error login_error_by_phrase(const std::string& why) {
   if (says({"pg_hba.conf", "permission denied for", "not permitted to log in", "login rejected"})) {
     return {Errc::not_permitted, why + kPgAllowLogin};
   }
+  if (says({"root certificate file", "certificate verify failed"})) {
+    return {Errc::bad_config,
+            why +
+                "; set sslrootcert to the file of the authority that has signed the server's "
+                "certificate (without it, only sslmode=verify-full uses the system's authorities)"};
+  }
   if (says({"does not exist", "no such database", "invalid ", "certificate", "not support SSL",
             "SSL required", "could not match", "definition of service", "service file",
             "channel binding"})) {
@@ -112,7 +119,7 @@ Error login_error_by_phrase(const std::string& why) {
   if (says({"unsupported startup parameter"})) {
     return {Errc::bad_config, why +
                                   "; the pooler refuses options and PGOPTIONS, so remove them, and "
-                                  "select any schema with lock_schema=NAME instead"};
+                                  "put any search path into the parameter search_path instead"};
   }
   if (says({"too many", "connection slots", "no more connections"})) {
     return {Errc::no_quorum, why + kPgRaiseLimit};

@@ -1,15 +1,20 @@
 #include "client/backends/postgresql/plugin/pg_hosts.hpp"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <libpq-fe.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <pwd.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <cstddef>
+#include <cstdlib>
 #include <memory>
 #include <string_view>
 
@@ -17,6 +22,7 @@
 #include "client/backends/postgresql/plugin/pg_address.hpp"
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "net/percent_encoding.hpp"
+#include "net/tls/system_authorities.hpp"
 
 namespace dexlock {
 namespace {
@@ -31,6 +37,56 @@ Result<std::chrono::seconds> pg_connect_timeout(const std::string& setting) {
                 "connect_timeout or PGCONNECT_TIMEOUT is invalid; use a whole number of seconds");
   }
   return std::chrono::seconds(seconds > 0 ? std::max(seconds, 2) : 0);
+}
+
+// libpq looks for its default certificates in this directory.
+std::string pg_certificate_directory() {
+  const char* home = std::getenv("HOME");
+  passwd user{};
+  passwd* found = nullptr;
+  std::array<char, 4096> texts{};
+  if (home == nullptr || *home == '\0') {
+    ::getpwuid_r(::geteuid(), &user, texts.data(), texts.size(), &found);
+    home = found != nullptr ? found->pw_dir : "/dev/null";
+  }
+  return std::string(home) + "/.postgresql/";
+}
+
+// Returns 0 or the reason why this process cannot use the file.
+int pg_access_error(const std::string& file, int mode) {
+  return ::faccessat(AT_FDCWD, file.c_str(), mode, AT_EACCESS) == 0 ? 0 : errno;
+}
+
+// libpq skips a missing certificate, but gives up TLS if it may not read one of its default files.
+// It knows the system's authorities only since version 16, and only on request.
+std::string pg_tls_parameters(PgSettings& settings) {
+  const std::string missing = "/dev/null/none";
+  const std::string directory = pg_certificate_directory();
+  const auto is_denied = [&](const char* setting, const char* file) {
+    const int error = settings[setting].empty() ? pg_access_error(directory + file, R_OK) : 0;
+    return error == EACCES || error == EPERM;
+  };
+  std::string parameters;
+  if (settings["sslcert"].empty() &&
+      (is_denied("sslcert", "postgresql.crt") || is_denied("sslkey", "postgresql.key"))) {
+    parameters += "&sslcert=" + missing;
+  }
+  const std::string& mode = settings["sslmode"];
+  // verify-ca does not check the name, so it would accept any customer of a public authority.
+  if (settings["sslrootcert"] == "system" ||
+      (mode == "verify-full" && settings["sslrootcert"].empty() &&
+       pg_access_error(directory + "root.crt", F_OK) != 0)) {
+    // OpenSSL's variables can restrict the authorities, and only libpq can apply SSL_CERT_DIR.
+    const char* chosen = std::getenv("SSL_CERT_FILE");
+    const bool has_directory = std::getenv("SSL_CERT_DIR") != nullptr && PQlibVersion() >= 160000;
+    const std::string file = has_directory       ? "system"
+                             : chosen != nullptr ? chosen
+                                                 : system_authorities("/").native();
+    parameters += "&sslmode=verify-full&sslrootcert=" + percent_encoded(file);
+  } else if ((mode == "prefer" || mode == "allow") && is_denied("sslrootcert", "root.crt")) {
+    parameters += "&sslrootcert=" + missing;
+  }
+  return parameters;
 }
 
 }  // namespace
@@ -51,7 +107,7 @@ std::string PgHost::shown() const {
 // Only in a URL can an empty value override a service file or a variable.
 std::string PgHost::selected_in(const std::string& url) const {
   return url + (url.contains('?') ? '&' : '?') + "host=" + percent_encoded(name) +
-         "&hostaddr=" + percent_encoded(address) + "&port=" + percent_encoded(port);
+         "&hostaddr=" + percent_encoded(address) + "&port=" + percent_encoded(port) + tls;
 }
 
 Result<std::vector<PgHost>> pg_hosts(const std::string& url) {
@@ -75,9 +131,10 @@ Result<std::vector<PgHost>> pg_hosts(const std::string& url) {
   names.resize(count);
   addresses.resize(count);
   ports.resize(count, settings["port"]);  // A single port applies to all hosts.
+  const std::string tls = pg_tls_parameters(settings);
   std::vector<PgHost> hosts;
   for (std::size_t i = 0; i < count; ++i) {
-    hosts.push_back({names[i], addresses[i], ports[i], timeout});
+    hosts.push_back({names[i], addresses[i], ports[i], timeout, tls});
   }
   return hosts;
 }

@@ -17,6 +17,7 @@ struct PgHost {
   std::string address;
   std::string port;
   std::chrono::seconds connect_timeout{};  // Zero means that there is no limit.
+  std::string tls;  // These URL parameters replace defaults of libpq. Each starts with &.
 
   [[nodiscard]] bool needs_lookup() const;
   [[nodiscard]] std::string shown() const;

@@ -24,18 +24,22 @@ constexpr const char* kPgSetup =
     "CASE WHEN pg_backend_pid()::text = $1 THEN "
     "set_config('client_min_messages', 'warning', false) || "
     "set_config('default_transaction_isolation', 'read committed', false) || "
-    "set_config('lock_timeout', '3s', false) END";
+    "set_config('lock_timeout', '3s', false) END, to_regproc('aurora_version') IS NOT NULL";
 
-// Returns false if the login was canceled or the deadline has passed.
-bool await_pg_socket(const PGconn* connection, bool writes, int canceled,
+// Returns false if the login was canceled or the deadline has passed. With TLS, it also returns
+// after a short time, because the socket does not show the rest of a record that libpq has started.
+bool await_pg_socket(PGconn* connection, bool writes, int canceled,
                      PgClock::time_point until = PgClock::time_point::max()) {
+  const bool may_hide_input = !writes && PQsslInUse(connection) != 0;
+  const PgClock::duration step =
+      may_hide_input ? std::chrono::milliseconds(50) : std::chrono::hours(1);
   std::array<pollfd, 2> watched{
       {{PQsocket(connection), static_cast<short>(writes ? POLLOUT : POLLIN), 0},
        {canceled, POLLIN, 0}}};
   for (auto now = PgClock::now(); now < until; now = PgClock::now()) {
-    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
-        std::min<PgClock::duration>(until - now, std::chrono::hours(1)));
-    if (::poll(watched.data(), watched.size(), static_cast<int>(wait.count())) > 0) {
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(std::min(until - now, step));
+    if (::poll(watched.data(), watched.size(), static_cast<int>(wait.count())) > 0 ||
+        may_hide_input) {
       return watched[1].revents == 0;
     }
   }
@@ -94,15 +98,21 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
   if (!is_open || PQstatus(raw) != CONNECTION_OK) {
     return std::unexpected(pg_lost_connection(raw));
   }
-  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 3 : 2);
+  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 4 : 3);
   if (!has_row && lock_schema) {  // A failed search has also undone the setup.
     return set_up_session(std::move(connection), host, std::nullopt, canceled);
+  }
+  if (has_row && *PQgetvalue(row.get(), 0, 2) == 't') {
+    return fail(
+        Errc::bad_config,
+        "Amazon Aurora is not supported, because dex-lock cannot rely on its timeline to "
+        "detect a failover; keep the locks in another store, such as RDS for PostgreSQL or S3");
   }
   if (has_row && *PQgetvalue(row.get(), 0, 0) == 't') {
     return fail(Errc::no_quorum, "the session is read-only on " + host.shown() + kPgCheckPrimary);
   }
   return PgSession{std::move(connection), !has_row || PQgetisnull(row.get(), 0, 1) == 1,
-                   has_row && lock_schema ? PQgetvalue(row.get(), 0, 2) : ""};
+                   has_row && lock_schema ? PQgetvalue(row.get(), 0, 3) : ""};
 }
 
 }  // namespace

@@ -117,7 +117,8 @@ PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_creat
     : pool_(pool), address_(std::move(address)), may_create_(may_create) {}
 
 PgLogin PgTable::login() const {
-  return {address_.url, name_.empty() ? std::optional(address_.lock_schema) : std::nullopt};
+  const bool may_search = name_.empty() && !address_.search_path;
+  return {address_.url, may_search ? std::optional(address_.lock_schema) : std::nullopt};
 }
 
 void PgTable::on_login(const std::string& schema) {
@@ -133,7 +134,7 @@ void PgTable::find(Handler handler) {
     is_found_ = false;
     creations_ = 0;
     creation_.clear();
-    search();
+    search(address_.search_path);
   }
 }
 
@@ -186,7 +187,8 @@ void PgTable::search(const std::optional<std::string>& path) {
     // PGOPTIONS may be meant only for the command that runs under the lock.
     const char* variable = std::getenv("PGOPTIONS");
     choose(schemas,
-           wanted && (address_.has_options || variable == nullptr || rows->options != variable));
+           address_.search_path || (wanted && (address_.has_options || variable == nullptr ||
+                                               rows->options != variable)));
   });
 }
 
@@ -246,7 +248,7 @@ void PgTable::create(const std::string& schema, const std::string& user) {
   } else {
     pool_.call(exclusive_block(creation_), [this](const Result<PgOutcome>& done) {
       const auto error = creation_error(done);
-      error ? finish(std::unexpected(*error)) : search();
+      error ? finish(std::unexpected(*error)) : search(address_.search_path);
     });
   }
 }

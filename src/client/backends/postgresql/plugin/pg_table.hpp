@@ -64,7 +64,7 @@ class PgTable {
     bool is_path_from_options = false;
   };
 
-  void search(const std::optional<std::string>& path = {});
+  void search(const std::optional<std::string>& path);
   void choose(const Schemas& schemas, bool has_own_path);
   void create(const std::string& schema, const std::string& user);
   [[nodiscard]] std::optional<Error> creation_error(const Result<PgOutcome>& done) const;

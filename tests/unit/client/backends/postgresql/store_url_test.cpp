@@ -33,6 +33,65 @@ TEST(StoreUrl, IgnoresTheDriverInAnSqlAlchemyUrl) {
   EXPECT_THAT(refusal("mysql+pymysql://db/app"), HasSubstr("unknown server type"));
 }
 
+// Returns the parameters that reach the adapter.
+std::string translated(const std::string& query, const std::string& scheme = "postgresql") {
+  const std::string address = entry(scheme + "://db/app?" + query).address;
+  EXPECT_EQ(entry(address).address, address);
+  return address.contains('?') ? address.substr(address.find('?') + 1) : "";
+}
+
+TEST(StoreUrl, TheUsualUrlsOfDriversEqualThePlainOne) {
+  for (const std::string_view url :
+       {"postgresql://db/app?schema=public&pgbouncer=true&connection_limit=1",
+        "postgres://db/app?supa=base-pooler.x&workaround=supabase-pooler.vercel",
+        "postgis://db/app?pool=5&encoding=unicode&schema_search_path=public,postgis",
+        "postgresql+asyncpg://db/app?prepared_statement_cache_size=0",
+        "postgresql://db/app?lock_schema_check=strict",
+        "postgres://db/app?pool_max_conns=10&search_path=%22$user%22,+public",
+        "jdbc:postgresql://db/app?currentSchema=PUBLIC&ssl=false&targetServerType=primary"}) {
+    EXPECT_EQ(entry(url), entry("postgresql://db/app")) << url;
+  }
+}
+
+TEST(StoreUrl, ASearchPathHasItsOwnSavedState) {
+  for (const std::string name : {"schema", "currentSchema", "search_path", "schema_search_path"}) {
+    const ServerEntry parsed = entry("postgresql://db/app?password=sesame&" + name + "=staging");
+    EXPECT_EQ(parsed.shown, "postgresql://db/app?search_path=staging");
+    EXPECT_EQ(postgresql_destination(parsed), parsed.shown);
+  }
+  EXPECT_EQ(translated("schema=Public"), "search_path=%22Public%22");
+  EXPECT_EQ(translated("currentSchema=a,+public,,"), "search_path=a,public");
+  EXPECT_THAT(refusal("postgresql://db/app?schema=public&search_path=a"), HasSubstr("remove one"));
+}
+
+TEST(StoreUrl, TlsIsNeverWeakerThanInTheDriver) {
+  for (const auto& [query, expected] : std::vector<std::pair<std::string, std::string>>{
+           {"ssl=true", "sslmode=verify-full"},
+           {"ssl=1&sslmode=disable", "sslmode=verify-full"},
+           {"sslmode=require&ssl=true", "sslmode=require"},
+           {"ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory", "sslmode=require"},
+           {"sslmode=verify-full&ssl=false", "sslmode=verify-full"},
+           {"sslmode=verify-full&ssl=require", "sslmode=verify-full"},
+           {"ssl=verify-ca", "sslmode=verify-ca"},
+           {"sslmode=no-verify", "sslmode=require"},
+           {"sslaccept=strict&sslmode=require&sslcert=ca", "sslrootcert=ca&sslmode=verify-full"},
+           {"sslmode=require&sslaccept=accept_invalid_certs", "sslmode=require"},
+           {"channelBinding=require", "channel_binding=require"}}) {
+    EXPECT_EQ(translated(query), expected) << query;
+  }
+  for (const std::string query : {"ssl=maybe", "sslidentity=a.p12", "sslfactory=com.example.Pins",
+                                  "pool=5?sslmode=require"}) {
+    EXPECT_THAT(refusal("postgresql://db/app?" + query), HasSubstr("cannot use the URL parameter"));
+  }
+}
+
+TEST(StoreUrl, ReadsTheValuesOfJdbc) {
+  EXPECT_EQ(translated("user=a@b&password=c+d%2B=&options=-c+x=1", "jdbc:postgresql"),
+            "user=a@b&password=c%20d%2B%3D&options=-c%20x%3D1");
+  EXPECT_EQ(entry("jdbc:postgresql://db/app?user=app&password=sesame&ssl=true").shown,
+            "postgresql://db/app?user=app");
+}
+
 TEST(StoreUrl, PassesLibpqsUrlsOn) {
   for (const std::string_view url :
        {"postgresql://", "postgresql:///app", "postgresql://app@db/app", "postgresql://db:5433",
@@ -79,7 +138,9 @@ TEST(StoreUrl, RefusesAMalformedUrlWithoutQuotingItsPassword) {
                                       "postgresql:/app:sesame@db",
                                       "postgresql://db/app?password=open&sesame",
                                       "postgresql+://app:sesame@db/app",
-                                      "jdbc:postgresql://db/app?password=sesame",
+                                      "jdbc:postgresql:app?password=sesame",
+                                      "jdbc:postgresql://db/app;password=sesame",
+                                      "postgresql://db/app?password=open&ssl=sesame",
                                       "password=sesame host=db",
                                       "app:sesame@db/app",
                                       "host1 postgresql://app:sesame@db/app",
@@ -108,7 +169,7 @@ TEST(StoreUrl, HidesThePasswordInOtherFormsOfConnectionStrings) {
                                       R"({"password":"sesame"})",
                                       "db:5432:app:app:sesame",
                                       "db:5432:app:app:a@sesame",
-                                      "jdbc:postgresql://db/app?Password=sesame",
+                                      "jdbc:mysql://db/app?Password=sesame",
                                       "postgresql+asyncpg://app:sesame open@db",
                                       "DATABASE_URL=postgres://app:sesame@db",
                                       "mysql://app:sesame open@db",
@@ -142,14 +203,6 @@ TEST(StoreUrl, AcceptsALongTokenAndAlwaysShowsTheSchema) {
   EXPECT_EQ(
       entry("postgresql://db/app?password=" + std::string(4000, 'x') + "&lock_schema=a").shown,
       "postgresql://db/app?lock_schema=a");
-}
-
-TEST(StoreUrl, TheCheckOfTheSchemaReachesOnlyTheAdapter) {
-  const std::string url = "postgresql://db/app?lock_schema=a";
-  const ServerEntry strict = entry(url + "&lock_schema_check=strict");
-  EXPECT_EQ(strict.address, url + "&lock_schema_check=strict");
-  EXPECT_EQ(strict.shown, url);
-  EXPECT_EQ(strict.backend->place(strict, {}).key, strict.backend->place(entry(url), {}).key);
 }
 
 TEST(StoreUrl, HidesThePasswordOfAUrlThatWasGivenAsADirectory) {
