@@ -45,15 +45,16 @@ int restored_command(std::span<const std::string> words) {
       "then "
       "continue in a higher range. Run it before the clients can connect. On PostgreSQL, clients "
       "also wait out max_timeout before they acquire any lock. If the table is missing, run it on "
-      "a host that has used the locks, so that the group keeps its ID. On etcd and S3, stop all "
+      "a host that has used the locks, so that the group keeps its ID. An ordinary restore of a "
+      "dump is detected without this command. On etcd and S3, stop all "
       "jobs first, and follow docs/etcd.md or docs/s3.md. Other lock servers must never be "
       "restored. On those, --above only raises the tokens of a group that you have recreated.",
       "dex-lock restored");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # the database was restored from last night's dump
+  # the database was restored from a disk snapshot
   dex-lock restored
-  # there was a failover after the dump, and tokens have reached 268435999
+  # there was a failover after the backup, and tokens have reached 268435999
   dex-lock restored --above 268435999
 )");
   std::string above_text = "0";

@@ -71,7 +71,7 @@ std::vector<LockObstacle> lock_obstacles(const LockStatus& lock,
   if (const auto wait = stand_in_wait(lock)) {
     std::string text = fmt::format(
         "the package cannot run, because its lock was lost in a database failover, a restore or a "
-        "deletion; it can start again when a supervisor has waited {}",
+        "deletion; it can start again when a supervisor has waited up to {}",
         duration_text(*wait));
     for (const std::string& problem : server_problems) {
       text += " | " + problem;

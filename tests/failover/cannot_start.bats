@@ -16,6 +16,10 @@ status_shows() {
   [[ $(on a dex-lock failover status 2>&1) == *"$1"* ]]
 }
 
+has_resumed_package() {
+  [[ $(postgresql sql "$PLACE/standby" -c "SELECT value FROM dex_lock WHERE key = 'lock/failover/web'") == *o=resumed* ]]
+}
+
 both_report() {
   run -78 on a dex-lock failover check-conf web
   [[ $output == *"package web: "*"$1"* && $output != *fine* ]]
@@ -69,7 +73,7 @@ both_report() {
   PACKAGE_TIMEOUT=4 package web
   configured "$url"
   run -0 dex-lock failover check-conf web
-  [[ $output == *"is down for about 5 min; to shorten that, set max_timeout=10s"* ]]
+  [[ $output == *"is down for up to 5 min; to shorten that, set max_timeout=10s"* ]]
   [ -z "$(postgresql sql "$PLACE/primary" -c "SELECT to_regclass('dex_lock')")" ]
 
   configured "$url?max_timeout=5s"
@@ -91,23 +95,27 @@ both_report() {
   both_report 'role "missing" does not exist'
 }
 
-@test "PostgreSQL: after a promotion, the package is shown as down, with the wait" {
+@test "PostgreSQL: the package survives a promotion, and is shown as down with the wait after a restore" {
   postgresql_require
   local primary standby
   primary=$(postgresql start "$PLACE/primary" 0)
   standby=$(postgresql standby "$PLACE/standby" 0 "$PLACE/primary")
   configured "${primary%/app},${standby#*@}"
-  PACKAGE_TIMEOUT=8 package web
+  PACKAGE_TIMEOUT=40 package web
   supervise a web
   eventually is running a web
   postgresql halt "$PLACE/primary" fast
   postgresql promote "$PLACE/standby"
+  eventually has_resumed_package
+  alive a web
+  not status_shows "the package cannot run"
+  dex-lock restored --yes
   eventually not alive a web
-  eventually status_shows "the first client has about"
+  eventually status_shows "all locks are blocked for about"
   run -0 dex-lock failover status
-  [[ $output == *" a  "*"blocked"*"package web: the package cannot run"*"waited 5 min"* ]]
+  [[ $output == *" a  "*"blocked"*"package web: the package cannot run"*"waited up to 5 min"* ]]
   run -0 dex-lock failover status --json
   [[ $output == *'"active":null'*'"wait_ms":300000'* && $output != *'"running"'* ]]
   run -0 on a dex-lock failover check-conf web
-  [[ $output == *"the package cannot run"*"the first client has about"* ]]
+  [[ $output == *"the package cannot run"*"all locks are blocked for about"* ]]
 }

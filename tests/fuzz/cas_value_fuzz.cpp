@@ -1,15 +1,18 @@
-// Each line of the input is a value of a compare-and-swap store: a root, a registry shard, a lock,
-// a placeholder or the start of a wait. A root applies to the lines after it. Whatever a client
-// writes on the basis of these values must be readable, and must not lower a count of tokens.
+// Each line of the input is a value of a compare-and-swap store: a root, an origin, a registry
+// shard, a lock, a placeholder or the start of a wait. A root and an origin apply to the lines
+// after them. Whatever a client writes on the basis of these values must be readable, and must not
+// lower a count of tokens.
 #include <chrono>
 #include <cstdint>
 
 #include "client/backends/cas/rules/cas_acceptor.hpp"
+#include "client/backends/cas/rules/origin.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/cas/rules/wait_start.hpp"
 #include "fuzz/fuzz.hpp"
 #include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_extensions.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock::fuzz {
 namespace {
@@ -21,14 +24,32 @@ constexpr int kValuesMax = 4;
 
 void check_root(const CasRoot& root, std::string_view text) {
   INVARIANT(root_text(root) == text);
-  const CasRead promoted{.timeline = root.timeline + 1, .system = root.system};
+  const CasLineage promoted{root.lineage.timeline + 1, root.lineage.system};
   for (const CasRoot& next :
        {root_for(root, promoted), after_restore(root, 5000), with_epoch(root, Epoch{2}),
-        covering(root, milliseconds(60'000)), with_lossless_failover(root, !root.lossless)}) {
+        covering(root, milliseconds(60'000)), with_span(root, milliseconds(90'000), "op", kNow)}) {
     INVARIANT(parse_root(root_text(next)) == next);
     INVARIANT(next.generation >= root.generation && next.epoch >= root.epoch &&
               next.longest >= root.longest);
   }
+}
+
+// Returns the root as a client finds it beside this origin. A second client must find the same.
+CasRoot check_origin(const CasRoot& root, const CasOrigin& origin, std::string_view text) {
+  INVARIANT(parse_origin(origin_text(origin)) == origin);
+  if (root.lineage.system.empty() || root.generation == kGenerationMax) {
+    return root;
+  }
+  CasRead seen{.lineage = {root.lineage.timeline, root.lineage.system, 100, 200},
+               .origin_version = "1",
+               .origin_text = std::string(text),
+               .database_name = "61"};
+  const auto first = locate_root(root, seen, kNow);
+  INVARIANT(first && first->root.generation >= root.generation);
+  seen.origin_text = origin_text(first->new_origin.value_or(origin));
+  const auto second = locate_root(root, seen, kNow);
+  INVARIANT(second && second->root.generation == first->root.generation);
+  return first->root;
 }
 
 void check_round_trip(const StoredLock& lock) {
@@ -82,7 +103,10 @@ void check_lock(const CasRoot& root, const StoredLock& lock, std::string_view te
   INVARIANT(StoredHistory(holds).holds() == holds);
   const StoredLock converted = lock_in(root, lock);
   INVARIANT(converted.durable.value->count >= lock.durable.value->count);
-  INVARIANT(lock.durable.value->holders.empty() || !converted.durable.value->holders.empty());
+  // Only the end of a wait can free a lock.
+  const bool may_end =
+      root.settled && (has_stand_in(lock.durable.value) || lock.generation < root.ancestry.waited);
+  INVARIANT(lock.durable.value->is_free() || may_end || !converted.durable.value->is_free());
   if (could_be_written(root, lock)) {
     check_requests(converted);
   }
@@ -115,6 +139,8 @@ void consume(std::string_view text) {
     if (const auto parsed = parse_root(value)) {
       root = *parsed;
       check_root(root, value);
+    } else if (const auto origin = parse_origin(value)) {
+      root = check_origin(root, *origin, value);
     } else if (const auto shard = parse_shard(value)) {
       check_shard(root, *shard);
     } else if (const auto lock = parse_stored_lock(value)) {

@@ -71,7 +71,9 @@ std::string database_failover_note(const PackageSettings& settings, const StoreF
            "reaches the new primary within the timeout";
   }
   const std::string text =
-      "after a database failover, the package is down for about " + duration_text(wait);
+      "the package keeps running in a database failover if its host reaches the new primary within "
+      "the timeout; otherwise, it is down for up to " +
+      duration_text(wait);
   const auto needed = std::chrono::ceil<std::chrono::seconds>(
       std::max(settings.timeout + settings.stop_timeout, kControlTimeout));
   if (needed >= wait) {

@@ -36,7 +36,7 @@ void add_holders(RecordedRuns& runs, const LockStatus& lock, const JobFacts& fac
     runs[ended.token] = {.result = ended.result, .host = host_in_description(ended.who)};
   }
   for (const HolderStatus& holder : lock.holders) {
-    if (has_stored_outcome(holder, lock)) {
+    if (holder.is_stand_in || has_stored_outcome(holder, lock)) {
       continue;
     }
     runs[holder.token] = {.result = holder.lapsed ? RunResult::crashed : RunResult::none,

@@ -52,8 +52,9 @@ EndedRun latest_ended_run(const LockStatus& lock, const JobFacts& facts) {
   }
   for (const HolderStatus& holder : lock.holders) {
     const auto run = facts.runs.find(holder.token);
-    if (holder.lapsed && (!knows_command || run == facts.runs.end() || run->second.start ||
-                          !job_tag_of(run->second.client).empty())) {
+    if (holder.lapsed && !holder.is_stand_in &&
+        (!knows_command || run == facts.runs.end() || run->second.start ||
+         !job_tag_of(run->second.client).empty())) {
       consider(RunResult::crashed, holder.token, holder.who);
     }
   }
@@ -76,7 +77,7 @@ bool has_stored_outcome(const HolderStatus& holder, const LockStatus& lock) {
 const HolderStatus* unexpired_holder(const LockStatus& lock) {
   const HolderStatus* newest = nullptr;
   for (const HolderStatus& holder : lock.holders) {
-    if (!holder.lapsed && !has_stored_outcome(holder, lock) &&
+    if (!holder.lapsed && !holder.is_stand_in && !has_stored_outcome(holder, lock) &&
         (newest == nullptr || holder.token > newest->token)) {
       newest = &holder;
     }

@@ -13,6 +13,7 @@
 #include "protocol/lease/beat_number.hpp"
 #include "protocol/record/annotations.hpp"
 #include "protocol/record/record_text.hpp"
+#include "protocol/record/stand_in.hpp"
 #include "protocol/record/ticket_lists.hpp"
 
 namespace dexlock {
@@ -40,6 +41,7 @@ const State& newest_of(const std::vector<ShownState>& shown) {
   return std::ranges::max_element(shown, std::less(), rank)->state;
 }
 
+// A holder that a failover has suspended may still be working, so it is shown like any other.
 HolderStatus holder_sight(const Record& record, const Holder& holder,
                           const std::vector<ShownState>& shown, const Instant& now) {
   HolderStatus sight{.token = holder.token.value,
@@ -47,7 +49,7 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
                      .sharing = sharing_of(record, holder.token),
                      .timeout = holder.terms.lease,
                      .stop_timeout = holder.terms.stop,
-                     .is_stand_in = holder.client.text == kStandInClient};
+                     .is_stand_in = is_stand_in(holder) && record.holders.size() == 1};
   const auto who = parse_who(holder.who);
   bool here = who && who->host == of_this_process<ShortHostName>().text;
   for (const ShownState& one : shown) {
@@ -88,7 +90,7 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
   const Record record = record_of(newest);
   sight.last_token = latest_token(record, Epoch{newest.promised.epoch}).value;
   sight.closed = record.gate.state == GateState::open ? "" : gate_text(record.gate);
-  for (const Holder& holder : record.holders) {
+  for (const Holder& holder : reported_holders(record)) {
     sight.holders.push_back(holder_sight(record, holder, shown, now));
   }
   std::vector<Ticket> tickets;
@@ -111,7 +113,8 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
                                .sharing = sharing_of(ticket.claim)});
     }
   }
-  if (const auto last = latest_departure(record)) {
+  // The end of a stand-in for unknown holders is not the end of a run.
+  if (const auto last = latest_departure(record); last && !last->who.starts_with(kUnknownHolder)) {
     sight.last = LastHolderStatus{.token = last->token.value,
                                   .who = who_or_id(last->who, last->client),
                                   .how = std::string(kEndWords[last->how])};

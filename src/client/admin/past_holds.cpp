@@ -76,6 +76,9 @@ std::vector<HoldStatus> merged_holds(const std::vector<std::vector<PastHold>>& k
     settle(by_token, lock.last->token, lock.last->who).how = lock.last->how;
   }
   for (const HolderStatus& holder : lock.holders) {
+    if (holder.is_stand_in) {
+      continue;
+    }
     HoldStatus& hold = settle(by_token, holder.token, holder.who);
     hold.how = hold_word(HoldState::holding);
     hold.to.reset();

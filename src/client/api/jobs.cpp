@@ -29,6 +29,7 @@
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/older_keys.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -317,7 +318,7 @@ Result<void> store_value_for(const std::string& name, std::uint64_t token,
   TRY(check_value(text));
   return change_record(name, [=](const Record& base, const ReleaseSpec& as) {
     const Holder* holder = base.find(FencingToken{token});
-    if (holder == nullptr || holder->mode != Mode::exclusive) {
+    if (holder == nullptr || granted_mode(base, *holder) != Mode::exclusive) {
       return Change::decline(holder == nullptr ? Declined::not_held : Declined::held);
     }
     return store_value(base, holder->client, holder->token, text, as.op);

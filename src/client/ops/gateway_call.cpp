@@ -11,6 +11,7 @@
 #include "client/ops/standby_status.hpp"
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/longer_terms.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -41,7 +42,7 @@ class GatewayOperation final : public LockOperation {
       case GatewayCall::Kind::restart:
         return acquire();
       case GatewayCall::Kind::renew:
-        return with_asked_terms(renew());
+        return with_asked_terms(renew(call_.hold));
       case GatewayCall::Kind::transfer:
         return with_asked_terms(transfer());
       case GatewayCall::Kind::check:
@@ -118,12 +119,12 @@ class GatewayOperation final : public LockOperation {
     });
   }
 
-  Result<GatewayReply> renew() {
-    const auto saved = saved_of(call_.hold);
+  Result<GatewayReply> renew(const RemoteHold& hold) {
+    const auto saved = saved_of(hold);
     if (!saved || saved->token != call_.token) {
       return fail(Errc::outcome_unknown, "this gateway no longer has the state of the hold");
     }
-    const OwnerState state = state_of(call_.hold);
+    const OwnerState state = state_of(hold);
     const auto begin = [&] { resume(*saved, state).renew(); };
     // After a reset or on a silent connection, a second heartbeat spares the client a transfer.
     const auto ended = await(begin, [this, has_repeated = false](const Event& event) mutable {
@@ -135,7 +136,7 @@ class GatewayOperation final : public LockOperation {
     const Saved renewed = ended ? driver()->session().saved() : Saved{};
     end_driving();
     TRY(ended);
-    return confirmed(call_.hold, renewed);
+    return confirmed(hold, renewed);
   }
 
   // This call has already confirmed the hold, so a failure here only leaves it with its old times.
@@ -199,12 +200,34 @@ class GatewayOperation final : public LockOperation {
     drop_driver();
   }
 
-  Result<GatewayReply> transfer() {
+  // After a database failover, only the gateway that has the state of a hold can resume it.
+  Result<void> resume_suspended_hold() {
+    constexpr std::uint32_t kGenerationsSearched = 1000;  // Each failed call uses up one.
+    for (RemoteHold earlier = call_.hold;
+         earlier.generation > 0 &&
+         call_.hold.generation - earlier.generation < kGenerationsSearched;) {
+      --earlier.generation;
+      if (const auto saved = saved_of(earlier); saved && saved->token == call_.token) {
+        TRY(renew(earlier));
+        return {};
+      }
+    }
+    return fail(Errc::no_quorum,
+                "the database has had a failover, and only the gateway that last renewed the lock "
+                "can resume it");
+  }
+
+  Result<GatewayReply> transfer(bool may_resume = true) {
     TRY_ASSIGN(const auto outcome,
                amend({.change = [this](const Record& base, const ReleaseSpec& spec) {
                  return transfer_hold(base, call_.hold, call_.token, spec);
                }}));
     if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
+      const Holder* listed = declined->record.find(call_.token);
+      if (may_resume && listed != nullptr && is_stand_in(*listed)) {
+        TRY(resume_suspended_hold());
+        return transfer(false);
+      }
       return GatewayReply{.kind = GatewayReply::Kind::lost,
                           .group = group_,
                           .reason = declined->declined == Declined::not_held

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/record/change.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -91,6 +93,13 @@ GetLockStep GetLockAcquisition::on_busy(const Busy& busy) {
   call_.is_warning = std::ranges::any_of(busy.record.reservations, [this](const Reservation& one) {
     return one.is_overdue(wall_time_of(call_.cluster.runtime()));
   });
+  if (std::string outage = failover_wait_text(call_.cluster);
+      !outage.empty() && is_blocked_by_stand_in(busy.record)) {
+    call_.reason = "not acquired: " + outage;
+    call_.is_warning = call_.lock.has_dead_rival = true;
+    busy_.reset();  // There is no holder to check.
+    return GetLockStep::ends;
+  }
   if (witnesses_ == Witnesses::consulted || !driver_.awaits_witness(busy.record)) {
     return GetLockStep::ends;
   }

@@ -89,7 +89,7 @@ bool LockWait::awaits_announcement(std::function<void()> again) {
   if (std::string why = may_wait ? server.link->announce_span(span) : ""; !why.empty()) {
     pause_limit();
     note_obstacle(Obstacle::stand_in, why);
-    set_reason({.why = std::move(why)});
+    set_reason({.why = std::move(why), .outage = true});
     after_announcement_ = std::move(again);
     announcement_timer_.set_after(kAnnouncementPoll);
     return true;
@@ -278,8 +278,7 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
     why += ", but earlier waiters come first";
   }
   is_blocked_ = is_blocked_by_stand_in(busy.record) && !request_.session().is_kept_out(busy.record);
-  const ConnectionState& server = cluster_.servers()[0].state;
-  const std::string failover = is_blocked_ && server.connected ? server.link->why_blocked() : "";
+  const std::string failover = is_blocked_ ? failover_wait_text(cluster_) : "";
   if (!failover.empty()) {
     why = failover;
   } else if (busy.takeover && is_blocked_) {
@@ -305,7 +304,8 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
                     .reserved_for_caller = std::ranges::count(reserved, options_.reservation_key,
                                                               &Reservation::key) > 0,
                     .kept_out = request_.session().is_kept_out(busy.record)};
-    if (busy.takeover) {
+    waiting.outage = is_blocked_;
+    if (busy.takeover && failover.empty()) {
       waiting.takeover = std::chrono::ceil<std::chrono::milliseconds>(*busy.takeover);
     }
     std::ranges::transform(busy.record.holders, std::back_inserter(waiting.holders),
@@ -403,11 +403,14 @@ Error LockWait::timeout_error() const {
     const Error outage = explain_no_quorum(cluster_, request_.name(), session);
     return {Errc::no_quorum, late + ": " + outage.text};
   }
-  const bool is_blocked = reason_.empty() && session != nullptr
-                              ? is_blocked_by_stand_in(newest_record(*session))
-                              : is_blocked_;
+  // A request that has had no reply of its own may be queued behind others of this process.
+  const std::string failover = failover_wait_text(cluster_);
+  const bool is_blocked = session == nullptr ? !failover.empty()
+                          : reason_.empty()  ? is_blocked_by_stand_in(newest_record(*session))
+                                             : is_blocked_;
+  const std::string& why = is_blocked && !failover.empty() ? failover : reason_;
   return {is_blocked ? Errc::no_quorum : Errc::held_by_other,
-          late + (reason_.empty() ? "" : ": " + reason_)};
+          late + (why.empty() ? "" : ": " + why)};
 }
 
 }  // namespace dexlock

@@ -59,6 +59,7 @@ class LockWait {
   [[nodiscard]] bool is_pending() const { return !outcome_->settled(); }
   [[nodiscard]] SteadyTime started_at() const { return started_at_; }
   [[nodiscard]] const std::string& reason() const { return reason_; }
+  [[nodiscard]] bool is_blocked() const { return is_blocked_; }
   // Returns what is left of the caller's own limit, or zero if the caller has set none.
   [[nodiscard]] std::chrono::milliseconds time_left() const;
 

@@ -24,6 +24,11 @@ bool is_limited_failover_wait(const Config& config, const Record& record) {
 
 bool ignores_limits_after_failover() { return ignores_failover_limits; }
 
+std::string failover_wait_text(const Cluster& cluster) {
+  const ConnectionState& server = cluster.servers()[0].state;
+  return server.connected ? server.link->why_blocked() : "";
+}
+
 // Raising the tokens uses the same epoch numbers as a recovery, but keeps the servers. A small
 // group with the same servers may also consist of the survivors.
 Departed as_known_to(const Group& group, Departed departed) {

@@ -3,7 +3,10 @@
 // Threads: any.
 #pragma once
 
+#include <string>
+
 #include "client/config/config.hpp"
+#include "client/engine/cluster.hpp"
 #include "protocol/paxos/group.hpp"
 #include "protocol/record/record.hpp"
 
@@ -15,6 +18,10 @@ namespace dexlock {
 
 // Returns true if this process sits out such waits despite the limits of its requests.
 [[nodiscard]] bool ignores_limits_after_failover();
+
+// Describes the wait after a failover or restore, with its remaining time. The text is empty if the
+// store is not known to be waiting. Only the event loop may call this.
+[[nodiscard]] std::string failover_wait_text(const Cluster& cluster);
 
 // Marks `departed` as unknown if its record comes from a minority of the servers.
 [[nodiscard]] Departed as_known_to(const Group& group, Departed departed);

@@ -5,6 +5,7 @@
 
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -47,7 +48,10 @@ QuietHolders::QuietHolders(Cluster& cluster, const std::string& name, const Reco
       timer_(cluster.runtime(), [this] { ask_remaining(); }),
       answer_(std::move(answer)) {
   for (const Holder& holder : record.holders) {
-    lease_ = std::max(lease_, observation_time(holder.terms, true, cluster.runtime().drift_ppm()));
+    if (!is_stand_in(holder)) {  // A stand-in never renews, however recently the lock was used.
+      lease_ =
+          std::max(lease_, observation_time(holder.terms, true, cluster.runtime().drift_ppm()));
+    }
   }
   cluster_.enter(*this);
   start();

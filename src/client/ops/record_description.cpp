@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
 #include "protocol/record/migration.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock {
 namespace {
@@ -98,8 +100,18 @@ Claim claim_of(ClientId client, const Sharing& sharing) {
 Sharing sharing_of(const Record& record, FencingToken token) {
   const Holder* holder = record.find(token);
   INVARIANT(holder != nullptr);
-  return sharing_of(
-      Claim{.mode = holder->mode, .weight = holder->weight, .capacity = record.capacity});
+  return sharing_of(Claim{.mode = granted_mode(record, *holder),
+                          .weight = granted_weight(record, *holder),
+                          .capacity = record.capacity});
+}
+
+std::vector<Holder> reported_holders(const Record& record) {
+  std::vector<Holder> holders = record.holders;
+  const auto stand_in = std::find_if(holders.rbegin(), holders.rend(), is_stand_in);
+  if (holders.size() > 1 && stand_in != holders.rend()) {
+    holders.erase(std::prev(stand_in.base()));
+  }
+  return holders;
 }
 
 Sharing sharing_of(const Claim& claim) {
@@ -134,21 +146,23 @@ std::string held_text(const Record& record, const std::optional<Sharing>& asked)
            : reserved.empty() ? "free"
                               : reserved.substr(2);
   }
-  const Holder& first = record.holders.front();
+  const auto holders = reported_holders(record);
+  const Holder& first = holders.front();
+  const Mode mode = granted_mode(record, first);
   std::string text =
       fmt::format("held by {}, token {}", who_or_id(first.who, first.client), first.token.value);
-  if (record.holders.size() > 1) {
-    text += fmt::format(" and {} more", record.holders.size() - 1);
+  if (holders.size() > 1) {
+    text += fmt::format(" and {} more", holders.size() - 1);
   }
-  if (first.mode == Mode::semaphore) {
+  if (mode == Mode::semaphore) {
     std::uint64_t taken = 0;
-    for (const Holder& holder : record.holders) {
-      taken += holder.weight;
+    for (const Holder& holder : holders) {
+      taken += granted_weight(record, holder);
     }
     text += record.capacity == 1
                 ? ": its only permit is taken"
                 : fmt::format(": {} of {} permits are taken", taken, record.capacity);
-  } else if (first.mode == Mode::shared) {
+  } else if (mode == Mode::shared) {
     text += ": shared";
   }
   if (asked) {

@@ -251,7 +251,8 @@ void Takeover::restore_limits(const Record& record) {
 }
 
 void Takeover::refuse_for_full_queue() {
-  turn_away_({Errc::line_full, "the queue is full: " + wait_.reason()});
+  turn_away_(wait_.is_blocked() ? Error{Errc::no_quorum, wait_.reason()}
+                                : Error{Errc::line_full, "the queue is full: " + wait_.reason()});
 }
 
 bool Takeover::only_holders_block(const Record& record) const {

@@ -66,12 +66,12 @@ own_token() {
     [[ $output != *registry* ]]
   done
   [ "$(sql 'TABLE dex_lock ORDER BY key')" = "$before" ]
-  sql "DELETE FROM dex_lock WHERE key LIKE 'registry/%'"
+  sql "DELETE FROM dex_lock WHERE key LIKE 'entry/%'"
   [[ $(dex-lock doctor) == *"is missing or incomplete, so the lock job"* ]]
 }
 
 shows_remaining_wait() {
-  [[ $(dex-lock "$@") == *"the first client has about"*" left"* ]]
+  [[ $(dex-lock "$@") == *"all locks are blocked for about "*" more"* ]]
 }
 
 @test "status and show report the remaining wait, which cannot be shortened" {
@@ -131,8 +131,8 @@ check_with_warnings() {
   own_token
   dex-lock restored --yes
   run -1 get-lock job 5
-  [[ $output =~ token\ ([0-9]+) ]]
-  dex-lock break job --token "${BASH_REMATCH[1]}"
+  [[ $output == *"all locks are blocked for about"* ]]
+  dex-lock break job --token "$(dex-lock show --json job | json 'd["lock"]["holders"][0]["token"]')"
   own_token
   run -1 check_with_warnings
   [[ $(dex-lock doctor) == *"dex-lock run NAME -- true with an unused NAME"* ]]

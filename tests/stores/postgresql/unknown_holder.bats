@@ -25,19 +25,25 @@ teardown() {
   postgresql promote "$STANDBY"
 
   PYTHONPATH=$BATS_TEST_DIRNAME/../../../bindings/python on_new_host within "$PATIENCE" python3 -B -c '
-import time, dexlock
-assert not dexlock.Lock("job", timeout=8).acquire(timeout=3)
+import dexlock
+def is_blocked(lock, **limit):
+    try:
+        assert lock.acquire(**limit)
+    except dexlock.NoMajority as error:
+        assert "all locks are blocked for about" in str(error), error
+        return True
+    return False
+assert is_blocked(dexlock.Lock("job", timeout=8), timeout=1)
 lock = dexlock.Lock("library", timeout=8, fences=True)
-assert not lock.acquire(blocking=False)
-while not lock.acquire(blocking=False):
-    time.sleep(0.5)
+assert is_blocked(lock, blocking=False)
+lock.acquire()
 token, who, broken = lock.previous
 assert not lock.previous.known
 lock.release()'
 
   # The standby lists a holder of this lock, but its release could have been lost.
   run -0 on_new_host within "$PATIENCE" dex-lock run --try --timeout 8 --fence-previous false job -- true
-  [[ $output == *"for up to 10"*"fenced nobody"* ]]
+  [[ $output == *"fenced nobody"* ]]
   run -0 dex-lock run --timeout 8 --fence-previous false job -- true
   [[ $output != *"fenced nobody"* ]]
 }

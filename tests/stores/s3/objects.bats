@@ -169,7 +169,7 @@ lock_names() {
   run -125 on_new_host within "$PATIENCE" dex-lock run other -- true
   on_new_host dex-lock restored --yes
   run -0 on_new_host dex-lock run --verbose job -- true
-  [[ $output == *"before the restore"* && $output != *failover* ]]
+  [[ $output == *"all locks are blocked"* && $output != *failover* ]]
   [ "$(next_token job)" -gt 1000 ]
 }
 

@@ -320,9 +320,10 @@ class CasLink final : public Link {
   }
   void answer(const AskQuiet& asked, const ToldHandler& reply) {
     inspect(asked.where, asked.key, reply, [this](const StoredLock& lock) {
-      const bool is_dated_ahead = lock.active_at > place_->wall_time() + std::chrono::seconds(1);
-      return is_dated_ahead ? Told(Fault{FaultKind::refused, "the holder's clock is ahead"})
-                            : Told(Quiet{place_->quiet_time(lock)});
+      const auto quiet = place_->wall_time() - lock.active_at;
+      return quiet < -std::chrono::seconds(1)
+                 ? Told(Fault{FaultKind::refused, "the holder's clock is ahead"})
+                 : Told(Quiet{std::max(quiet, std::chrono::milliseconds(0))});
     });
   }
 

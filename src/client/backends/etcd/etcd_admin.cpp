@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "base/fields.hpp"
 #include "base/try.hpp"
 #include "client/backends/etcd/etcd_requests.hpp"
 #include "client/backends/etcd/etcd_survey.hpp"
@@ -179,7 +180,9 @@ class EtcdAdmin final : public ExternalAdmin {
       if (epoch < least) {
         stored.group->epoch = least;
         stored.active = true;
-        txn.puts = {{.key = group_key.key, .value = etcd_group_text(stored)}};
+        txn.puts = {
+            {.key = group_key.key, .value = etcd_group_text(stored)},
+            {.key = raised_key(), .value = std::to_string(link_.calls.wall_time().count())}};
       } else if (const auto later = epoch_beyond(epoch, records)) {
         // The group's key was deleted after an earlier raise, which a record has outlived.
         least = Epoch{later->value + 1U};
@@ -219,6 +222,14 @@ class EtcdAdmin final : public ExternalAdmin {
 
   AdminResult<std::vector<std::chrono::seconds>> idle_times(const Where& /*where*/,
                                                             const ReadIdleTimes& step) override {
+    // A restored snapshot lacks every later use, so no lock has been idle for longer than this.
+    EtcdTxn reading;
+    reading.ranges = {{.key = raised_key()}};
+    TRY_ASSIGN(const auto raised, read(reading));
+    const auto& stored = raised.ranges.at(0);
+    const std::chrono::milliseconds raised_at(
+        stored.empty() ? 0 : parse_number(stored.front().value, INT64_MAX).value_or(0));
+    const auto most = std::chrono::floor<std::chrono::seconds>(link_.calls.wall_time() - raised_at);
     std::vector<std::chrono::seconds> times;
     for (std::size_t count = step.names.size(); times.size() < step.names.size();) {
       count = std::min(count, step.names.size() - times.size());
@@ -235,8 +246,9 @@ class EtcdAdmin final : public ExternalAdmin {
       }
       TRY_ASSIGN(const auto seen, named(outcome));
       for (std::size_t at = 0; at < count; ++at) {
-        times.push_back(idle_time_of(seen.ranges.at(2 * at), seen.ranges.at(2 * at + 1),
-                                     link_.calls.wall_time()));
+        times.push_back(
+            std::min(most, idle_time_of(seen.ranges.at(2 * at), seen.ranges.at(2 * at + 1),
+                                        link_.calls.wall_time())));
       }
     }
     return times;
@@ -258,6 +270,7 @@ class EtcdAdmin final : public ExternalAdmin {
   using Outcome = EtcdCalls::Outcome;
   using KeyValues = std::vector<EtcdKeyValue>;
 
+  [[nodiscard]] std::string raised_key() const { return link_.said.prefix + "raised"; }
   [[nodiscard]] SteadyTime deadline() const { return link_.runtime.steady_now() + kEtcdAskLimit; }
   [[nodiscard]] std::unexpected<Fault> refusal(FaultKind kind, const std::string& why) const {
     return std::unexpected(Fault{kind, link_.said.shown + ": " + why});

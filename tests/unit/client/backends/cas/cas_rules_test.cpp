@@ -7,18 +7,20 @@
 #include <set>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "client/backends/cas/rules/cas_acceptor.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "protocol/record/job_client.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock::cas_rules_test {
 namespace {
 
 using namespace std::chrono_literals;
 
-const CasRoot kFirst{.incarnation = "i", .timeline = 1, .longest = 60s};
+const CasRoot kFirst{.incarnation = "i", .lineage = {1}, .longest = 60s};
 const Terms kTerms{.lease = 30s, .stop = 5s, .claim = 3s};
 
 Ballot ballot(std::uint32_t round, std::uint32_t proposer) { return {1, round, {proposer, 1}, 0}; }
@@ -240,7 +242,9 @@ TEST_F(CasRules, ARestorePassesTheTokensOfAnyEpoch) {
 }
 
 TEST_F(CasRules, TheDeclarationCoversOnlyALaterTimelineOfTheSameDatabase) {
-  const CasRoot promoted = root_for(with_lossless_failover(kFirst, true), {.timeline = 3});
+  CasRoot declared = kFirst;
+  declared.lossless = true;
+  const CasRoot promoted = root_for(declared, {.timeline = 3});
   EXPECT_EQ(grant_in(lock_in(promoted, lock)), grant_in(lock));
   EXPECT_GT(lock_in(promoted, lock).durable.value->count, 2 * kGenerationGap);
   const CasRoot restored = after_restore(promoted, 0);
@@ -250,6 +254,79 @@ TEST_F(CasRules, TheDeclarationCoversOnlyALaterTimelineOfTheSameDatabase) {
     EXPECT_TRUE(
         outlasts_earlier_generations(root, lock_in(root, lock).durable.value->holders.at(0)));
   }
+}
+
+CasRoot after_promotion(CasRoot root) {
+  root = root_for(root, {.timeline = root.lineage.timeline + 1});
+  root.ancestry = {.promoted_since = 1, .waited = root.generation};
+  return root;
+}
+
+CasRoot settled(CasRoot root) {
+  root.settled = true;
+  return root;
+}
+
+TEST_F(CasRules, OnlyTheSameGrantResumesAfterAPromotion) {
+  const OwnGrant own{grant_in(lock), {"ann"}};
+  const StoredLock before = lock;
+  lock = lock_in(after_promotion(kFirst), before);
+  const auto beat = [this](const OwnGrant& sender) {
+    return verdict(Heartbeat{{7}, 1, ballot(1, 1), sender});
+  };
+  EXPECT_EQ(beat({}), Verdict::gone);
+  EXPECT_EQ(beat({{{7}, {"longer"}}, {"ann"}}), Verdict::gone);
+  EXPECT_EQ(beat(own), Verdict::beating);
+  EXPECT_TRUE(has_stand_in(lock.durable.value));
+
+  lock = lock_in(after_restore(kFirst, 0), before);
+  EXPECT_EQ(beat(own), Verdict::gone);
+  const CasRoot once = after_promotion(kFirst);
+  lock = lock_in(after_promotion(once), lock_in(once, before));
+  EXPECT_EQ(beat(own), Verdict::beating);
+}
+
+TEST_F(CasRules, TheEndOfTheWaitKeepsOnlyTheHoldersThatHaveResumed) {
+  for (const Mode mode : {Mode::shared, Mode::semaphore}) {
+    Record record = held(7, "ann");
+    record.holders.push_back(held(++record.count, "bob").holders.front());
+    record.capacity = mode == Mode::shared ? 1 : 5;
+    for (Holder& holder : record.holders) {
+      holder.mode = mode;
+      holder.weight = mode == Mode::shared ? 1 : 2;
+    }
+    StoredLock before = lock;
+    before.durable.value = record;
+    const CasRoot root = after_promotion(kFirst);
+    StoredLock converted = lock_in(root, before);
+    ASSERT_TRUE(resume_holder(converted, {grant_in(before), {"ann"}}));
+    converted = parse_stored_lock(stored_lock_text(converted)).value();
+    EXPECT_TRUE(is_blocked_by_stand_in(converted.durable.value));
+    EXPECT_FALSE(compatible(converted.durable.value, {{"cat"}, mode, 1, record.capacity}));
+
+    const Record after = lock_in(settled(root), converted).durable.value;
+    record.holders.front().terms.claim = {};  // Only a handover needs it.
+    EXPECT_EQ(after.holders, std::vector{record.holders.front()});
+    EXPECT_EQ(after.capacity, record.capacity);
+    EXPECT_EQ(after.last.value().who, "bob");
+  }
+}
+
+TEST_F(CasRules, AFailoverKeepsTheTimeOfTheLastUse) {
+  lock.active_at = 5s;
+  for (const CasRoot& root : {after_promotion(kFirst), after_restore(kFirst, 0)}) {
+    EXPECT_EQ(lock_in(settled(root), lock_in(root, lock)).active_at, 5s);
+  }
+}
+
+TEST(CasRegistry, ADeletedLockOutlastsTheWaitOnlyByItsOwnSpan) {
+  const CasRoot root = after_promotion(kFirst);
+  const RegistryShard shard = shard_in(root, {.entries = {{"deleted", {1006, 35s}}}});
+  const auto after_the_wait = [&](const std::string& entry) -> Record {
+    return lock_in(settled(root), lock_without_key(root, shard, entry)).durable.value;
+  };
+  EXPECT_TRUE(after_the_wait("new").is_free());
+  EXPECT_EQ(span_of(after_the_wait("deleted").holders.at(0).terms), 35s);
 }
 
 TEST_F(CasRules, OnlyAChangeRegistersAfterARaisedEpoch) {

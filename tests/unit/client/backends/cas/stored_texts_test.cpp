@@ -10,6 +10,7 @@
 #include "base/fields.hpp"
 #include "base/random.hpp"
 #include "client/backends/cas/rules/cas_root.hpp"
+#include "client/backends/cas/rules/origin.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/cas/rules/registry.hpp"
 #include "client/backends/cas/rules/safe_wait.hpp"
@@ -45,8 +46,7 @@ TEST(CasRootText, ReadsAndWritesTheSample) {
                      .active = true,
                      .generation = 2,
                      .settled = false,
-                     .timeline = 3,
-                     .system = "7412",
+                     .lineage = {3, "7412"},
                      .longest = 5min};
   EXPECT_EQ(parse_root(kRoot), root);
   EXPECT_EQ(root_text(root), kRoot);
@@ -82,11 +82,44 @@ TEST(CasRootText, HasTheThirdFormatFromTheStartOfAnUpgrade) {
   }
 }
 
+TEST(CasRootText, HasTheSpansInUseInTheFourthFormat) {
+  using State = SpansInUse::State;
+  CasRoot root = parse_root(kRoot).value();
+  root.upgrade = "upgraded";
+  const std::string head = replaced(kRoot, "root-1", "root-4") + " 1 lossy 0 0 - upgraded 30000 ";
+  for (const auto& [tail, spans] :
+       {std::pair{"growing - 0 1700", SpansInUse{30s, State::growing, "", 0s, 1700ms}},
+        {"fixed - 0 1700", {30s, State::fixed, "", 0s, 1700ms}},
+        {"announced op7 90000 1700", {30s, State::announced, "op7", 90s, 1700ms}}}) {
+    root.spans = spans;
+    EXPECT_EQ(root_text(root), head + tail);
+    EXPECT_EQ(parse_root(head + tail), root);
+  }
+  for (const char* tail : {"", "fixed - 0", "open - 0 1700", "fixed op7 0 1700",
+                           "announced op7 29999 1700", "fixed - 0 1700 1"}) {
+    EXPECT_FALSE(parse_root(head + tail)) << tail;
+  }
+}
+
+TEST(CasOriginText, ReadsAndWritesTheSample) {
+  const std::string sample = "dex-lock-origin-1 16384 617070 16390 7412 3 k3x9 2 4 1700";
+  const CasOrigin origin{"k3x9", {3, "7412", 16384, 16390}, "617070", {2, 4, 1700ms}};
+  EXPECT_EQ(parse_origin(sample), origin);
+  EXPECT_EQ(origin_text(origin), sample);
+  for (const auto& [part, by] : {std::pair{"origin-1", "origin-2"},
+                                 {"16390", "4294967296"},
+                                 {" 2 ", " 4098 "},
+                                 {" 1700", ""},
+                                 {"1700", "1700 1"}}) {
+    EXPECT_FALSE(parse_origin(replaced(sample, part, by))) << part << " -> " << by;
+  }
+}
+
 TEST(SafeWaitText, ReadsAndWritesTheSample) {
   const std::string sample = "dex-lock-safe-wait-1 60000 3 2";
   const CasRoot root = parse_root(kRoot).value();
   const auto read = [&root](const std::string& text, std::uint32_t timeline = 3) {
-    const auto safe = safe_wait_in(root, {.timeline = timeline,
+    const auto safe = safe_wait_in(root, {.lineage = {timeline},
                                           .safe_wait_version = text.empty() ? "" : "7",
                                           .safe_wait_text = text});
     return safe ? safe_wait_text(*safe) : "refused";
