@@ -16,7 +16,7 @@ teardown_file() { postgresql_teardown_file; }
 setup() {
   postgresql_setup
   commands_setup "$URL"
-  sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA IF EXISTS staging, production, shop, shop_locks CASCADE'
+  sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA IF EXISTS staging, production, shop, shop_locks, staging_locks CASCADE'
 }
 
 teardown() {
@@ -103,6 +103,8 @@ table_in_public() { # [COLLATION]
   [ "$(token_at "$shop")" = 2 ]
   run -125 token_at "$URL?options=-csearch_path%3Dstaging,public"
   [[ $output == *'keeps locks in shop_locks.dex_lock'* ]]
+  sql -U app -c "$(grep -o 'CREATE SCHEMA.*;' <<<"$output")"
+  [ "$(token_at "$URL?options=-csearch_path%3Dstaging,public")" = 1 ]
 }
 
 @test "an older dump that brings the table back into public does not divert any client" {

@@ -227,8 +227,8 @@ class PgStore final : public CasStore {
                });
   }
 
-  // Sends a statement that names the table. If the table has moved, the statement has had no effect,
-  // so it is built and sent again.
+  // Sends a statement that names the table. If the table has moved, the statement has had no
+  // effect, so it is built and sent again.
   template <class Build, class Then>
   void call_table(Build build, Then then) {
     if (table_.name().empty()) {

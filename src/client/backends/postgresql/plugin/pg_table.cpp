@@ -93,7 +93,8 @@ std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schema
                            : "this client selects the schema " + selected + ", which has no table",
           selected.empty()
               ? ""
-              : " | for separate locks, create a second table: " + table_definition(selected)));
+              : " | for separate locks, create a second table: CREATE SCHEMA IF NOT EXISTS " +
+                    selected + "; " + table_definition(selected)));
 }
 
 }  // namespace
