@@ -22,8 +22,8 @@ namespace dexlock {
 [[nodiscard]] Sharing sharing_of(const Claim& claim);
 // How `token` is held according to `record`, which lists it.
 [[nodiscard]] Sharing sharing_of(const Record& record, FencingToken token);
-// Leaves out the stand-in that is listed beside the known holders after a database failover. Those holders
-// may still be working, and the wait is reported for the whole store.
+// Leaves out the stand-in that is listed beside the known holders after a database failover. Those
+// holders may still be working, and the wait is reported for the whole store.
 [[nodiscard]] std::vector<Holder> reported_holders(const Record& record);
 [[nodiscard]] std::string sharing_text(const Sharing& sharing);
 

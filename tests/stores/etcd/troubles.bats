@@ -205,7 +205,7 @@ restore_snapshot() {
   eventually 60 [ -e "$BATS_TEST_TMPDIR/held" ]
   within 60 dex-lock restored --yes --above $((7 << 40))
   # The copies have no history, as if a snapshot had missed their last use.
-  [[ $(dex-lock prune --idle 1d --dry-run 'idle?*' 2>&1) != *idle1* ]]
+  [[ $(dex-lock prune --idle 1d --dry-run 'idle?*' 2>&1) == *" 100 used in the last"* ]]
   # Released clients need the rewritten records, and idle records must still expire.
   [ "$(ctl get --prefix /dex-lock/v1/lock/idle | grep -c 'p=9\.')" -eq 101 ]
   [[ $(ctl get -w json /dex-lock/v1/lock/idle) == *'"lease":'* ]]
