@@ -11,8 +11,7 @@ from typing import Callable
 from services import NotMeasured
 
 NEW_NAMES = 1000
-# The released format has no room for the larger sizes.
-SIZES = {"released": [1_000, 10_000, 70_000], "upgraded": [1_000, 100_000, 1_000_000]}
+SIZES = [1_000, 100_000, 1_000_000]
 PACKAGE = pathlib.Path(__file__).resolve().parent.parent / "bindings/python"
 
 TAKE_LOCKS = """
@@ -25,15 +24,12 @@ for name in sys.stdin.read().split():
         pass
 print(time.perf_counter() - began)
 """
-ENTRY = "substr(digest, 2, 16) || ':1001:30000'"
-DIGESTS = "dex_lock, encode(sha256(substr(key, 6)::bytea), 'hex') AS digest WHERE key LIKE 'lock/%'"
-REGISTER = {
-    "released": "DELETE FROM dex_lock WHERE key LIKE 'registry/_'; INSERT INTO dex_lock SELECT 'registry/' || "
-                "left(digest, 1), 1, 'dex-lock-registry-1 1 1 0 ' || count(*) || ' ' || "
-                f"string_agg({ENTRY}, ' ') FROM {DIGESTS} GROUP BY left(digest, 1)",
-    "upgraded": "INSERT INTO dex_lock SELECT 'entry/' || encode(substr(key, 6)::bytea, 'hex'), 1, "
-                f"'dex-lock-registry-1 1 1 0 1 ' || {ENTRY} FROM {DIGESTS} ON CONFLICT DO NOTHING",
-}
+REGISTER = """
+INSERT INTO dex_lock
+SELECT 'entry/' || encode(substr(key, 6)::bytea, 'hex'), 1,
+       'dex-lock-registry-1 1 1 0 1 ' || substr(encode(sha256(substr(key, 6)::bytea), 'hex'), 2, 16) || ':1001:30000'
+FROM dex_lock WHERE key LIKE 'lock/%' ON CONFLICT DO NOTHING
+"""
 
 
 class GrowingTable:
@@ -51,18 +47,16 @@ class GrowingTable:
             raise NotMeasured(done.stderr.strip()[-300:])
         return done.stdout
 
-    def create(self, table_format: str) -> None:
-        if table_format == "upgraded":
-            self.run(self.program, "database", "--upgrade", "--yes")
+    def create(self) -> None:
         self.run(self.program, "run", "--schedule", "7 3 * * *", "backup", "--", "true")
         self.run(sys.executable, "-Bc", TAKE_LOCKS)
 
-    def grow(self, table_format: str, size: int) -> None:
+    def grow(self, size: int) -> None:
         name = "md5(n::text)" if self.is_random else "n"
         self.sql(f"INSERT INTO dex_lock SELECT 'lock/user:' || {name}, n, value FROM "
                  f"generate_series({self.size}, {size - 1}) AS n, dex_lock WHERE key = 'lock/user:0'")
         self.size = size
-        for statement in (REGISTER[table_format], "VACUUM ANALYZE dex_lock"):
+        for statement in (REGISTER, "VACUUM ANALYZE dex_lock"):
             self.sql(statement)
 
     def add_names(self) -> tuple[float, float]:
@@ -87,11 +81,11 @@ class GrowingTable:
         return time.perf_counter() - began, usage.ru_maxrss / 1000
 
 
-def measure_names(table: GrowingTable, table_format: str) -> None:
-    print("\nPostgreSQL, %s format: a new lock name, and check --all" % table_format)
+def measure_names(table: GrowingTable) -> None:
+    print("\nPostgreSQL: a new lock name, and check --all")
     print("  %12s%15s%15s%15s%15s" % ("names", "WAL kB", "ms", "report s", "report MB"))
-    table.create(table_format)
-    for size in SIZES[table_format]:
-        table.grow(table_format, size)
+    table.create()
+    for size in SIZES:
+        table.grow(size)
         report = table.report()
         print("  %12d%15.1f%15.1f%15.2f%15.0f" % (size, *table.add_names(), *report), flush=True)

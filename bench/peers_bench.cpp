@@ -6,6 +6,7 @@
 //   peers_bench SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]
 //
 // FIGURE:    cycles    of NUMBER clients
+//            names     the same with a new lock name for each cycle
 //            program   the same of dex-lock, without a thread for each
 //            programs  the same with a process for each
 //            messages  the same of `messages`
@@ -146,6 +147,16 @@ class Crowd {
 
 void cycles(const Order& order) {
   Crowd(order, false).run([&](LockClient& client, std::size_t) {
+    client.acquire();
+    client.release();
+  });
+}
+
+void cycles_with_new_names(const Order& order) {
+  const std::string prefix = std::to_string(Clock::now().time_since_epoch().count()) + "/";
+  std::atomic<std::size_t> used = 0;
+  Crowd(order, false).run([&](LockClient& client, std::size_t) {
+    client.rename(numbered_lock(used++, prefix.c_str()));
     client.acquire();
     client.release();
   });
@@ -475,6 +486,7 @@ std::vector<Peer> peers() {
       bare_s3_peer(),
 #ifdef DEXLOCK_BENCH_POSTGRESQL
       bare_postgresql_peer(),
+      advisory_peer(),
 #endif
 #ifdef DEXLOCK_BENCH_REDIS
       redlock_peer(),
@@ -503,6 +515,7 @@ std::vector<std::string> split(const std::string& text) {
 int measure(const std::vector<std::string>& words) {
   const std::map<std::string, std::function<void(const Order&)>> figures{
       {"cycles", cycles},
+      {"names", cycles_with_new_names},
       {"program", cycles_in_one_program},
       {"programs", cycles_in_programs},
       {"calls", calls},

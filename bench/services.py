@@ -34,6 +34,13 @@ def clean_up_on_term() -> None:
     signal.signal(signal.SIGTERM, end)
 
 
+def fixture(name: str, *words: object) -> str:
+    done = subprocess.run([FIXTURES / name, *map(str, words)], capture_output=True, text=True)
+    if done.returncode != 0:
+        raise NotMeasured(done.stderr.strip()[-300:])
+    return done.stdout.strip()
+
+
 def free_ports(count):
     with contextlib.ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]

@@ -51,6 +51,7 @@ class OneLease final : public LockClient {
     lease_.reset();
   }
   bool renew() override { return false; }
+  void rename(const std::string& lock) override { setup_.lock = lock; }
 
  private:
   ClientSetup setup_;

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,10 @@ class LockClient {
   virtual void release() = 0;  // until that is confirmed
   // Until the lease is confirmed anew. False: there is no such call, its library does that.
   virtual bool renew() = 0;
+  // Selects another lock for the next acquisition.
+  virtual void rename(const std::string& /*lock*/) {
+    throw std::runtime_error("this client has only one lock");
+  }
 };
 
 struct Peer {
@@ -55,6 +60,7 @@ Peer messages_peer();  // no lock: see messages.hpp
 Peer redlock_peer();
 Peer etcd_peer();
 Peer zookeeper_peer();
+Peer advisory_peer();
 // These are not locks, but the conditional writes that any lock in their store needs.
 Peer bare_postgresql_peer();
 Peer bare_kubernetes_peer();
