@@ -84,8 +84,7 @@ bool LockWait::awaits_announcement(std::function<void()> again) {
   const SteadyTime now = request_.runtime.steady_now();
   const auto span =
       std::max(options_.timeout, claim_lease(options_.timeout)) + options_.stop_timeout;
-  const bool may_wait = ignores_limits_after_failover() && server.connected && is_pending() &&
-                        now < started_at_ + kAnnouncementLimit;
+  const bool may_wait = server.connected && is_pending() && now < started_at_ + kAnnouncementLimit;
   if (std::string why = may_wait ? server.link->announce_span(span) : ""; !why.empty()) {
     pause_limit();
     note_obstacle(Obstacle::stand_in, why);

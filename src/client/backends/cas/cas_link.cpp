@@ -8,6 +8,7 @@
 #include "client/backends/cas/cas_write_check.hpp"
 #include "client/backends/cas/failover_wait.hpp"
 #include "client/backends/cas/timed_store.hpp"
+#include "client/ops/lost_writes.hpp"
 #include "os/alive.hpp"
 #include "os/duration_text.hpp"
 
@@ -132,6 +133,14 @@ class CasLink final : public Link {
   std::string announce_span(std::chrono::milliseconds span) override {
     if (!catalog_ || !catalog_->root() || is_in_use(*catalog_->root(), span) ||
         catalog_->root()->spans->state == SpansInUse::State::growing) {
+      return {};
+    }
+    // If an announcement is overdue, no client stays for long enough, so a library has to wait too.
+    const SpansInUse& in_use = *catalog_->root()->spans;
+    const bool is_overdue =
+        in_use.state == SpansInUse::State::announced &&
+        std::chrono::abs(place_->wall_time() - in_use.raised_at) > 2 * kAnnouncementTime;
+    if (!is_overdue && !ignores_limits_after_failover()) {
       return {};
     }
     spans_->raise(span, [](const Result<void>&) {});

@@ -1,7 +1,9 @@
 #include "client/backends/cas/failover_wait.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <ratio>
+#include <string_view>
 
 #include "base/server_message.hpp"
 #include "client/backends/cas/rules/wait_start.hpp"
@@ -12,6 +14,23 @@ namespace {
 
 // A client reads the estimate this often, and corrects it only by more than this.
 constexpr std::chrono::seconds kWaitEstimatePeriod{5};
+
+// If a witness has shortened the wait, the key continues with the span that the witness read.
+std::string witness_prefix(const CasRoot& root) {
+  const auto& [timeline, system, database, table] = root.lineage;
+  std::string text = wait_start_prefix(root);
+  append(text, timeline, ' ', system, ' ', database, ' ', table, ' ');
+  return text;
+}
+
+std::optional<std::uint64_t> witnessed_span_in(const CasRoot& root, std::string_view text) {
+  const std::string prefix = witness_prefix(root);
+  if (!text.starts_with(prefix)) {
+    return std::nullopt;
+  }
+  text.remove_prefix(prefix.size());
+  return parse_number(text.substr(0, text.find(' ')), 2 * kSmallNumberMax);
+}
 
 }  // namespace
 
@@ -59,11 +78,20 @@ void FailoverWait::join() {
 
 void FailoverWait::publish() {
   const CasRoot& root = *place_.catalog.root();
+  RootWatch& watch = place_.client.root_watch;
+  if (const auto span = witnessed_span_in(root, seen_.text)) {
+    watch.learn(root, std::chrono::milliseconds(*span));
+    end_.set_after(own_time_left() + std::chrono::milliseconds(1));
+  }
   const auto stored = stored_time_left();
   const auto own = std::min(own_time_left(), root.longest);
   if (is_blocked() && (stored.count() == 0 || own + kWaitEstimatePeriod < stored)) {
-    place_.store.write({kCasWaitKey, seen_.version, seen_.lineage,
-                        wait_start_text(root, place_.wall_time() + own - root.longest)},
+    std::string value = wait_start_text(root, place_.wall_time() + own - root.longest);
+    if (const auto span = watch.witnessed_span(root)) {
+      value.replace(0, wait_start_prefix(root).size(),
+                    witness_prefix(root) + std::to_string(span->count()) + ' ');
+    }
+    place_.store.write({kCasWaitKey, seen_.version, seen_.lineage, value},
                        [](const Result<CasWritten>&) {});
   }
 }

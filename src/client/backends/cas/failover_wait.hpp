@@ -1,6 +1,6 @@
 // Ends the wait after a failover once this client has sat it out, and estimates how much of it
 // remains. The client that will finish first says so in a key of its own. That wall-clock time is
-// only shown, and no grant depends on it.
+// only shown, and no grant depends on it. The same key passes on what a witness knows.
 //
 // Threads: the event loop's. It must not be destroyed before the store.
 #pragma once

@@ -1,5 +1,5 @@
-// Raises the spans in use before a longer lease is granted. If a raise has to be announced, the host
-// remembers when it first saw that, so that short calls such as get-lock add up their waits.
+// Raises the spans in use before a longer lease is granted. If a raise has to be announced, the
+// host remembers when it first saw that, so that short calls such as get-lock add up their waits.
 //
 // Threads: the event loop's. It must not be destroyed before the store.
 #pragma once

@@ -209,6 +209,7 @@ CasRoot with_span(CasRoot root, std::chrono::milliseconds span, std::string id,
   }
   if (std::exchange(spans.state, SpansInUse::State::announced) == SpansInUse::State::fixed) {
     spans.announcement = std::move(id);
+    spans.raised_at = wall_time;
   }
   spans.wanted = std::max(spans.wanted, span);
   return root;

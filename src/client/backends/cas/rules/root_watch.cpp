@@ -9,8 +9,7 @@ void RootWatch::saw(const CasRoot& root, Instant began, Instant now) {
   first_seen_ = first_seen_.value_or(now);
   if (root.settled) {
     waiting_.reset();
-  } else if (!waiting_ || waiting_->generation != root.generation ||
-             waiting_->lineage != root.lineage) {
+  } else if (!is_waiting_for(root)) {
     waiting_ = {root.generation, root.lineage, now,
                 has_witnessed(root, now) ? fixed_->longest : std::nullopt};
   }
@@ -23,6 +22,20 @@ void RootWatch::saw(const CasRoot& root, Instant began, Instant now) {
   if (std::exchange(announcement_, root.spans->announcement) != root.spans->announcement) {
     announced_at_ = now;
   }
+}
+
+bool RootWatch::is_waiting_for(const CasRoot& root) const {
+  return waiting_ && waiting_->generation == root.generation && waiting_->lineage == root.lineage;
+}
+
+void RootWatch::learn(const CasRoot& root, std::chrono::milliseconds span) {
+  if (is_waiting_for(root) && !waiting_->longest) {
+    waiting_->longest = span;
+  }
+}
+
+std::optional<std::chrono::milliseconds> RootWatch::witnessed_span(const CasRoot& root) const {
+  return is_waiting_for(root) ? waiting_->longest : std::nullopt;
 }
 
 // A skipped timeline could have granted longer leases without an announcement.

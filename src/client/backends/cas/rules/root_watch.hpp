@@ -29,6 +29,10 @@ class RootWatch {
   void saw(const CasRoot& root, Instant began, Instant now);
   // Another process on this host has already seen this announcement at `since`.
   void recall(const std::string& announcement, Instant since);
+  // A witness has shown that no lease from before the generation of `root` exceeds `span`.
+  void learn(const CasRoot& root, std::chrono::milliseconds span);
+  // Returns that span, if this client has witnessed or learned it.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> witnessed_span(const CasRoot& root) const;
 
   // These return how much longer this client has to wait. `root` must be the latest that it saw.
   [[nodiscard]] Nanoseconds wait_left(const CasRoot& root, Instant now) const;
@@ -48,6 +52,7 @@ class RootWatch {
     std::optional<std::chrono::milliseconds> longest = {};  // No earlier lease has a longer span.
   };
 
+  [[nodiscard]] bool is_waiting_for(const CasRoot& root) const;
   [[nodiscard]] bool has_witnessed(const CasRoot& root, Instant now) const;
 
   std::optional<Instant> first_seen_;
