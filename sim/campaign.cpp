@@ -27,6 +27,9 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (limits.only_switchovers) {
+    return CasWorld(draw_mix(seed, limits), seed, limits.plant, tracing).run();
+  }
   if (limits.only_bursts) {
     return run_burst(seed, limits, tracing);
   }
@@ -78,6 +81,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.only_switchovers) {
+    return mix_text(draw_mix(seed, limits));
+  }
   if (limits.only_bursts) {
     return burst_text(seed, limits);
   }

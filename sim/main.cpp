@@ -90,6 +90,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_failover ? " --failover" : "";
   command += limits.only_gateways ? " --gateways" : "";
   command += limits.only_bursts ? " --bursts" : "";
+  command += limits.only_switchovers ? " --switchovers" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
   command += limits.only_migration ? " --migration" : "";
@@ -355,6 +356,12 @@ int main_or_throw(int argc, char** argv) {
       ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
                  "--reservations", "--slow", "--stopping", "--gateways", "--jobs", "--pruning",
                  "--failover", "--bursts", "--dead-waiters", "--unbounded-clocks", "--plant");
+  run_app
+      ->add_flag("--switchovers", options.limits.only_switchovers,
+                 "Concentrate on failovers; this needs --servers postgresql")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--stopping", "--gateways", "--jobs", "--pruning",
+                 "--failover", "--bursts", "--dead-waiters", "--keys", "--plant");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");
@@ -378,6 +385,10 @@ int main_or_throw(int argc, char** argv) {
     return check(history);
   }
   set_servers(options.limits, options.servers);
+  if (options.limits.only_switchovers && options.limits.cas != CasFlavor::postgresql) {
+    std::fprintf(stderr, "dex-lock-sim: --switchovers needs --servers postgresql\n");
+    return 64;
+  }
   if (exhaust_app->parsed()) {
     std::signal(SIGABRT, say_how_to_repeat);
     return exhaust(options);

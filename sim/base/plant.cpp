@@ -212,6 +212,13 @@ constexpr std::array kPlantedErrors{
                  "PostgreSQL: an upgrade loses the entries that are still in a closed shard"},
     PlantedError{Plant::cas_closed_floor_ignored, "cas-closed-floor-ignored",
                  "PostgreSQL: a lock in an upgraded table ignores the floor of its shard"},
+    PlantedError{Plant::cas_table_ignored, "cas-table-ignored",
+                 "PostgreSQL: a restored dump goes unnoticed"},
+    PlantedError{Plant::cas_raise_not_delayed, "cas-raise-not-delayed",
+                 "PostgreSQL: an announced raise of the spans in use takes effect at once"},
+    PlantedError{
+        Plant::cas_release_opens_lock, "cas-release-opens-lock",
+        "PostgreSQL: the release of a holder that has continued ends the wait for its lock"},
     PlantedError{Plant::s3_no_nonce, "s3-no-nonce", "S3: equal texts get equal ETags"},
     PlantedError{Plant::s3_real_delete, "s3-real-delete",
                  "S3: prune deletes an object and leaves no tombstone"},

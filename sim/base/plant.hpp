@@ -125,7 +125,7 @@ enum class Plant : std::uint32_t {
   etcd_sent_again,
   etcd_count_begins_anew,
   etcd_restored_served,
-  // These are bugs of the compare-and-swap backend. The last two need PostgreSQL.
+  // These are bugs of the compare-and-swap backend. Those from the timeline on need PostgreSQL.
   cas_version_ignored,
   cas_lost_taken_for_done,
   cas_lost_taken_for_refused,
@@ -136,6 +136,9 @@ enum class Plant : std::uint32_t {
   cas_settled_early,
   cas_closed_entry_ignored,
   cas_closed_floor_ignored,
+  cas_table_ignored,
+  cas_raise_not_delayed,
+  cas_release_opens_lock,
   // These are bugs of the S3 adapter.
   s3_no_nonce,
   s3_real_delete,

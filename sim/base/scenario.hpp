@@ -161,13 +161,18 @@ struct Scenario {
   CasFlavor cas = CasFlavor::none;
   bool notifies = true;
   bool upgrades = false;  // An operator upgrades the table of PostgreSQL during the run.
+  // Failovers are the main fault, and most users have a far shorter timeout than the longest.
+  bool switchovers = false;
+  bool breaks = false;  // An operator breaks the lock.
   BucketQuirks bucket{};
+  Nanoseconds dump_every{};  // The table is restored from a dump while the clients are running.
   Nanoseconds failover_every{};
   std::uint32_t loss_after_write = 0;  // A deletion or a failover follows these writes immediately.
 
   // Returns true if a compare-and-swap store may lose the record of a held lock.
   [[nodiscard]] bool loses_records() const {
-    return cas != CasFlavor::none && (remove_every + restore_every + failover_every).count() != 0;
+    return cas != CasFlavor::none &&
+           (remove_every + restore_every + dump_every + failover_every).count() != 0;
   }
 
   std::string only_judge;  // the findings of all others are passed over
@@ -197,6 +202,7 @@ struct MixLimits {
   bool only_gateways = false;      // Every seed has shell clients.
   bool only_bursts = false;        // Every seed starts many jobs on an etcd with costly logins.
   bool only_dead_waiters = false;  // Every seed kills or pauses a crowd of waiters.
+  bool only_switchovers = false;   // Every seed concentrates on failovers of PostgreSQL.
   std::string only_judge;
   Plant plant = Plant::none;
 

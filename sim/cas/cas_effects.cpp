@@ -6,8 +6,19 @@
 #include "base/invariant.hpp"
 #include "client/backends/cas/rules/cas_root.hpp"
 #include "client/backends/cas/rules/store.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock::sim {
+namespace {
+
+bool grants_nothing(const Record& before, const Record& after) {
+  return has_stand_in(before) && after.count == before.count &&
+         std::ranges::all_of(after.holders, [&before](const Holder& holder) {
+           return before.find(GrantId{holder.token, holder.op}) != nullptr;
+         });
+}
+
+}  // namespace
 
 void CasEffects::on_put(const std::string& key, const std::string& before,
                         const std::string& text) {
@@ -26,6 +37,9 @@ void CasEffects::on_put(const std::string& key, const std::string& before,
   const Epoch epoch{durable.promised.epoch};
   auto old = parse_stored_lock(before);
   if (!old) {
+    if (intact_since_[stored->generation] > 1) {  // The end of the wait is not written by itself.
+      sim_.findings.ignore("linearizable");
+    }
     checkers.registers.on_made(durable.value, sim_.now(), epoch);
     checkers.linearizable.on_made(lock.value, durable.value, sim_.now());
     lock.value = durable.value;
@@ -34,21 +48,61 @@ void CasEffects::on_put(const std::string& key, const std::string& before,
     // The record that the client has derived for the new generation is never written by itself.
     sim_.findings.ignore("linearizable");
     if (old->generation < intact_since_[stored->generation]) {
-      Record first;
-      first.count = count_of({lock.granted});
-      checkers.registers.on_made(first, sim_.now(), Epoch{(lock.granted >> kTokenCountBits) + 1});
+      checkers.registers.on_made(record_after_loss(lock, *old), sim_.now(),
+                                 Epoch{(lock.granted >> kTokenCountBits) + 1});
     } else if (durable.accepted == old->durable.accepted) {
       checkers.registers.on_made(durable.value, sim_.now(), epoch);
     }
+  } else if (durable.accepted == zero_ballot(epoch) && durable.value != old->durable.value &&
+             grants_nothing(old->durable.value, durable.value)) {
+    // A derived record stays at ballot zero when a holder is resumed or the wait ends.
+    checkers.registers.on_made(durable.value, sim_.now(), epoch);
   }
   checkers.registers.on_durable(0, durable, sim_.now());
   on_queue(checkers, *old, *stored);
+  count_continuing_holders(lock, *old, *stored);
   for (const auto& [token, beat] : stored->beats) {
     checkers.evictions.on_beat_acknowledged(0, token, beat, sim_.now());
   }
   sim_.counts.add(Seen::beats_taken, stored->beats.empty() || stored->beats == old->beats ? 0 : 1);
   if (durable.value && durable != old->durable) {
     on_record(checkers, lock, old->durable, durable);
+  }
+}
+
+void CasEffects::on_restore(std::uint64_t generation) {
+  restored_generation_ = std::max(restored_generation_, generation);
+  on_loss();
+}
+
+// Of the earlier tokens, a new generation may list only those of the record that has survived a
+// promotion, and only as suspended holders.
+Record CasEffects::record_after_loss(const Lock& lock, const StoredLock& old) const {
+  Record first;
+  first.count = count_of({lock.granted});
+  if (old.generation > restored_generation_) {
+    first.holders = old.durable.value->holders;
+  }
+  for (Holder& holder : first.holders) {
+    holder.client = {std::string(kStandInClient)};
+    holder.ticket.reset();
+  }
+  return first;
+}
+
+void CasEffects::count_continuing_holders(Lock& lock, const StoredLock& before,
+                                          const StoredLock& after) {
+  const Record& record = after.durable.value;
+  for (const auto& [token, beat] : after.beats) {
+    const Holder* holder = record.find(token);
+    if (holder == nullptr || after.beats == before.beats) {
+      continue;
+    }
+    if (has_stand_in(record)) {
+      sim_.counts.add(Seen::cas_holders_resumed, lock.resumed.insert(token).second ? 1 : 0);
+    } else {
+      sim_.counts.add(Seen::cas_holders_continued, lock.resumed.erase(token));
+    }
   }
 }
 
@@ -63,8 +117,16 @@ std::uint64_t CasEffects::highest_token() const {
 void CasEffects::on_root(const std::string& before, const std::string& text) {
   const auto root = parse_root(text);
   INVARIANT(root);
-  if (const auto old = parse_root(before); !old || old->generation != root->generation) {
+  const auto old = parse_root(before);
+  if (!old || old->generation != root->generation) {
     intact_since_[root->generation] = root->intact_since();
+  } else if (!old->settled && root->settled && sim_.now() < lost_at_ + root->longest / 2) {
+    sim_.counts.add(Seen::cas_waits_shortened);
+  }
+  if (old && old->spans && root->spans && old->spans->state != root->spans->state) {
+    using enum SpansInUse::State;
+    sim_.counts.add(Seen::cas_spans_fixed, root->spans->state == fixed ? 1 : 0);
+    sim_.counts.add(Seen::cas_announcements, old->spans->state == announced ? 1 : 0);
   }
   if (!root->active) {
     return;

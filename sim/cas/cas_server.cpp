@@ -3,9 +3,39 @@
 #include <algorithm>
 
 #include "client/backends/cas/rules/cas_root.hpp"
+#include "client/backends/cas/rules/origin.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
+#include "client/engine/cluster.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock::sim {
+namespace {
+
+// Returns what the store would contain if the writer had the injected bug.
+std::string as_written_with(Plant plant, const std::string& before, const std::string& text) {
+  if (plant == Plant::cas_raise_not_delayed) {
+    if (auto root = parse_root(text); root && root->spans && root->spans->wanted.count() > 0) {
+      root->spans = {.longest = root->spans->wanted, .raised_at = root->spans->raised_at};
+      return root_text(*root);
+    }
+  } else if (plant == Plant::cas_release_opens_lock) {
+    const auto is_held = [](const std::optional<StoredLock>& lock) {
+      return !std::ranges::all_of(lock->durable.value->holders, is_stand_in);
+    };
+    const auto old = parse_stored_lock(before);
+    if (auto lock = parse_stored_lock(text);
+        old && lock && old->generation == lock->generation && is_held(old) && !is_held(lock)) {
+      Record record = lock->durable.value;
+      record.holders.clear();
+      record.capacity = 1;
+      lock->durable.value = std::move(record);
+      return stored_lock_text(*lock);
+    }
+  }
+  return text;
+}
+
+}  // namespace
 
 CasRead CasServer::read(const std::string& key) const {
   const auto found = rows_.find(key);
@@ -22,6 +52,7 @@ CasRead CasServer::read(const std::string& key) const {
     seen.origin_text = origin->second.text;
   }
   seen.database_name = key == kCasRootKey && lineage_.timeline > 0 ? "617070" : "";
+  seen.has_original_database = is_template_copy_;
   return seen;
 }
 
@@ -36,7 +67,9 @@ CasWritten CasServer::write(const CasWrite& change) {
   sim_.counts.add(Seen::cas_writes);
   sim_.counts.add(Seen::records_pruned,
                   !change.text && change.key.starts_with(kCasLockPrefix) ? 1 : 0);
-  put(change.key, change.text);
+  put(change.key, change.text && sim_.plant != Plant::none
+                      ? as_written_with(sim_.plant, present.text, *change.text)
+                      : change.text);
   std::string version = read(change.key).version;
   notify(change);
   if (after_write) {
@@ -151,6 +184,11 @@ void CasServer::begin_outage() {
   sim_.repair_later(sim_.scenario.down_max, [this] { --outages_; });
 }
 
+void CasServer::go_down_for(Nanoseconds span) {
+  ++outages_;
+  sim_.after(span, [this] { --outages_; });
+}
+
 void CasServer::hang() {
   sim_.trace([] { return "store: hangs"; });
   sim_.counts.add(Seen::hangs);
@@ -170,10 +208,10 @@ void CasServer::delete_lock(const std::string& name) {
 }
 
 // Usually only a few writes are lost, but a delayed standby lacks all that may be.
-void CasServer::lose_writes() {
-  const std::size_t most = happens(sim_.random, 700'000) ? 12 : undo_.size();
+void CasServer::lose_writes(std::size_t most) {
+  const std::size_t usual = happens(sim_.random, 700'000) ? 12 : most;
   const std::size_t lost =
-      standby_delays_ > 0 ? undo_.size() : sim_.random.below(std::min(most, undo_.size()) + 1);
+      standby_delays_ > 0 ? most : sim_.random.below(std::min(usual, most) + 1);
   sim_.trace([&] { return "store: loses " + std::to_string(lost) + " writes"; });
   for (std::size_t left = lost; left > 0; --left) {
     rows_[undo_.back().first] = undo_.back().second;
@@ -202,13 +240,14 @@ std::chrono::milliseconds CasServer::failover_wait() const {
   return parse_root(read(std::string(kCasRootKey)).text).value_or(CasRoot{}).longest;
 }
 
-void CasServer::fail_over() {
+void CasServer::fail_over(Failover kind) {
+  effects_.on_loss();
   sim_.counts.add(Seen::cas_failovers);
   if (const auto root = parse_root(read(std::string(kCasRootKey)).text); root && root->lossless) {
     undo_.clear();
   }
   const auto span = longest_renewed_span();
-  lose_writes();
+  lose_writes(kind == Failover::clean ? 0 : undo_.size());
   if (span > failover_wait()) {
     sim_.findings.add(sim_.now(), "failover-wait",
                       "the new primary waits " + std::to_string(failover_wait().count()) +
@@ -219,10 +258,53 @@ void CasServer::fail_over() {
   disconnect_listeners();
 }
 
-void CasServer::change_root(const std::function<CasRoot(CasRoot)>& change) {
+// The guarantees cover only a dump that has the origin, and the generation that was in use.
+void CasServer::restore_dump(Failover kind) {
+  const auto root = parse_root(read(std::string(kCasRootKey)).text);
+  if (!root || !root->active || read(std::string(kCasOriginKey)).version.empty()) {
+    return;
+  }
+  sim_.counts.add(Seen::cas_dumps);
+  effects_.on_restore(root->generation);
+  const auto kept = std::find_if(undo_.rbegin(), undo_.rend(), [](const auto& write) {
+    return write.first == kCasRootKey || write.first == kCasOriginKey;
+  });
+  lose_writes(kind == Failover::clean ? 0 : static_cast<std::size_t>(kept - undo_.rbegin()));
+  undo_.clear();
+  lineage_.table += sim_.planted(Plant::cas_table_ignored) ? 0U : 1U;
+  sim_.trace([&] { return "store: has the table " + std::to_string(lineage_.table); });
+  disconnect_listeners();
+}
+
+void CasServer::move_to_other_system() {
+  effects_.on_restore(current_root().value().generation);
+  lineage_.system += '1';
+}
+
+void CasServer::copy_from_template() {
+  ++lineage_.database;
+  is_template_copy_ = true;
+}
+
+void CasServer::form_group(CasRoot root) {
+  const std::string key(kCasRootKey);
+  root.incarnation = "preformed";
+  root.group = group_digest("preformed\n");
+  root.active = true;
+  root.lineage = lineage_;
+  static_cast<void>(write({key, "", lineage_, root_text(root)}));
+  bucket.objects[key] = {"preformed", root_text(root)};
+}
+
+std::optional<CasRoot> CasServer::current_root() const {
   const CasRead seen = read(std::string(kCasRootKey));
-  if (const auto root = parse_root(seen.text); root && root->active) {
-    put(std::string(kCasRootKey), root_text(change(root_for(*root, seen.lineage))));
+  const auto root = parse_root(seen.text);
+  return root ? std::optional(locate_root(*root, seen, {}).value().root) : std::nullopt;
+}
+
+void CasServer::change_root(const std::function<CasRoot(CasRoot)>& change) {
+  if (const auto root = current_root(); root && root->active) {
+    put(std::string(kCasRootKey), root_text(change(*root)));
     undo_.clear();
   }
 }
@@ -260,7 +342,7 @@ void CasServer::delay_standbys() {
 void CasServer::restore_backup() {
   ++restores_;
   const auto wait = failover_wait();
-  lose_writes();
+  lose_writes(undo_.size());
   if (failover_wait() < wait) {  // The operator's URL has the highest max_timeout of any client.
     change_root([wait](CasRoot root) { return covering(std::move(root), wait); });
   }
@@ -268,10 +350,10 @@ void CasServer::restore_backup() {
 }
 
 void CasServer::declare_restored() {
-  const CasRead seen = read(std::string(kCasRootKey));
-  if (const auto root = parse_root(seen.text)) {
+  if (const auto root = current_root()) {
     sim_.counts.add(Seen::cas_restores);
-    const CasRoot next = after_restore(root_for(*root, seen.lineage), effects_.highest_token());
+    effects_.on_restore(root->generation);
+    const CasRoot next = after_restore(*root, effects_.highest_token());
     put(std::string(kCasRootKey), root_text(next));
     undo_.clear();  // The guarantees do not cover the loss of this command.
   }

@@ -49,6 +49,7 @@ class CasServer {
 
   // Calls fail during an outage, and wait while the server hangs.
   void begin_outage();
+  void go_down_for(Nanoseconds span);
   void hang();
   [[nodiscard]] bool is_down() const { return outages_ > 0; }
   [[nodiscard]] bool is_hung() const { return hangs_ > 0; }
@@ -58,8 +59,16 @@ class CasServer {
   // An operator deletes the key of a lock.
   void delete_lock(const std::string& name);
   // A standby that lacks the latest writes becomes the primary, on a new timeline. It lacks none
-  // if the root declares that.
-  void fail_over();
+  // if the root declares that, or if the failover is clean.
+  enum class Failover { lossy, clean };
+  void fail_over(Failover kind = Failover::lossy);
+  // The table is replaced by a dump of the current generation, and nobody runs `dex-lock restored`.
+  void restore_dump(Failover kind = Failover::lossy);
+  // The clients now reach a copy on another server, or one that was made from a template.
+  void move_to_other_system();
+  void copy_from_template();
+  // Creates the root of an active group, in the format that `root` implies.
+  void form_group(CasRoot root);
   // A backup is restored on the same timeline, and the operator runs `dex-lock restored`.
   void restore_backup();
   // The operator runs `dex-lock restored`, whether or not any write was lost.
@@ -93,7 +102,8 @@ class CasServer {
   };
 
   void put(const std::string& key, const std::optional<std::string>& text);
-  void lose_writes();
+  void lose_writes(std::size_t most);
+  [[nodiscard]] std::optional<CasRoot> current_root() const;
   [[nodiscard]] std::chrono::milliseconds longest_renewed_span() const;
   [[nodiscard]] std::chrono::milliseconds failover_wait() const;
   void notify(const CasWrite& change);
@@ -110,6 +120,7 @@ class CasServer {
   std::map<std::uint64_t, Mailbox> mailboxes_;
   std::uint64_t listeners_ = 0;
   CasLineage lineage_;
+  bool is_template_copy_ = false;
   std::uint32_t outages_ = 0;
   std::uint32_t hangs_ = 0;
   std::uint32_t standby_delays_ = 0;

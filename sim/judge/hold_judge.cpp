@@ -15,10 +15,16 @@ HoldJudge::HoldJudge(std::uint32_t capacity, bool exclusion, Findings& findings)
     : capacity_(capacity), exclusion_(exclusion), findings_(findings) {}
 
 void HoldJudge::check_beside(const Hold& mine, const std::vector<Hold>& others, Nanoseconds now) {
+  if (broken_.contains(mine.token)) {
+    return;
+  }
   std::uint64_t permits = mine.weight;
   bool overlap = false;
   std::string whom;
   for (const Hold& other : others) {
+    if (broken_.contains(other.token)) {
+      continue;
+    }
     if (other.mode == Mode::semaphore) {
       permits += other.weight;
     }
@@ -50,7 +56,8 @@ void HoldJudge::on_granted(std::size_t actor, const Hold& mine, FencingToken flo
         text_of(mine) + " had token " + std::to_string(last_of_actor_[actor].value) + " before");
   }
   const FencingToken seen = mine.mode == Mode::exclusive ? highest_told_ : highest_exclusive_;
-  if (exclusion_ && mine.mode != Mode::semaphore && mine.token <= seen) {
+  if (exclusion_ && mine.mode != Mode::semaphore && mine.token <= seen &&
+      !broken_.contains(mine.token)) {
     findings_.add(
         now, "tokens",
         text_of(mine) + " begins after token " + std::to_string(seen.value) + " was in use");

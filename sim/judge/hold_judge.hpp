@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,11 @@ class HoldJudge {
   [[nodiscard]] FencingToken highest_told() const { return highest_told_; }
   [[nodiscard]] std::uint64_t overlaps() const { return overlaps_; }
 
+  // An operator has asked to break this hold, so it may overlap with any other.
+  void on_break(FencingToken token) { broken_.insert(token); }
+
  private:
+  std::set<FencingToken> broken_;
   std::uint32_t capacity_;
   bool exclusion_;
   Findings& findings_;

@@ -7,6 +7,7 @@
 #include "protocol/record/longer_terms.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/record_text.hpp"
+#include "protocol/record/stand_in.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -59,6 +60,22 @@ void RegisterJudge::on_made(const Record& first, Nanoseconds now, Epoch epoch) {
   votes_.clear();
   first_ = first;
   chosen_.emplace(zero_ballot(epoch), &first_);
+  for (const Holder& holder : first.holders) {
+    if (const auto grant = granted_.find(holder.token);
+        grant != granted_.end() && is_stand_in(holder)) {
+      grant->second.ticket.reset();
+    }
+  }
+}
+
+// Gives a suspended holder its client back, and leaves any other holder as it is.
+Holder RegisterJudge::as_resumed(Holder holder) const {
+  const Holder* suspended = first_.find(GrantId{holder.token, holder.op});
+  const Holder* grant = grant_of(holder.token);
+  if (is_stand_in(holder) && suspended != nullptr && is_stand_in(*suspended) && grant != nullptr) {
+    holder.client = grant->client;
+  }
+  return holder;
 }
 
 void RegisterJudge::on_removed(std::size_t server, Epoch epoch) {
@@ -138,7 +155,8 @@ void RegisterJudge::on_chosen(const Ballot& ballot, Vote& vote, Nanoseconds now)
       fast_since_.emplace(holder.token, now);
     }
     // Values may become known as chosen out of order. check_descent() checks the direction.
-    if (!fresh && !same_grant(known->second, holder) && !same_grant(holder, known->second)) {
+    if (!fresh && !same_grant(known->second, holder) &&
+        !same_grant(known->second, as_resumed(holder)) && !same_grant(holder, known->second)) {
       // A recovery can revive an overruled grant. on_granted() checks that no client uses it.
       const bool is_carried_over = holder.token < make_token(Epoch{ballot.epoch}, 0);
       findings_.add(now, is_carried_over ? "chain" : "tokens",
@@ -156,8 +174,9 @@ void RegisterJudge::check_descent(const Ballot& low, const Record& ancestor, con
   const FencingToken given = make_token(Epoch{low.epoch}, ancestor.count);
   for (const Holder& holder : value.holders) {
     const Holder* before = ancestor.find(holder.token);
-    descends =
-        descends && (holder.token > given || (before != nullptr && same_grant(*before, holder)));
+    const bool continues = before != nullptr &&
+                           (same_grant(*before, holder) || same_grant(as_resumed(*before), holder));
+    descends = descends && (holder.token > given || continues);
   }
   if (!descends) {
     findings_.add(now, "chain",

@@ -38,7 +38,8 @@ class RegisterJudge {
   void on_durable(std::size_t server, const Durable& durable, Nanoseconds now);
 
   // The record of the only server, which was removed or never there, begins anew, with `first`:
-  // without holders, and counting from above all tokens that were ever given.
+  // counting from above all tokens that were ever given. A stand-in there that has the token of an
+  // earlier grant is its suspended holder, which only the client of that grant may resume.
   void on_made(const Record& first, Nanoseconds now, Epoch epoch = Epoch{1});
 
   // `server` has pruned the record. Its vote and its fence are gone, but its promise must stay.
@@ -85,6 +86,7 @@ class RegisterJudge {
   void check_descent(const Ballot& low, const Record& ancestor, const Ballot& high,
                      const Record& value, Nanoseconds now);
   void check_size(const Record& value, Nanoseconds now);
+  [[nodiscard]] Holder as_resumed(Holder holder) const;
   [[nodiscard]] bool came_late(const Holder& listed) const;
 
   [[nodiscard]] bool is_chosen(const Ballot& ballot, const Vote& vote) const;

@@ -29,6 +29,10 @@ class ForwardingLink : public Link {
   void close() override { inner_->close(); }
   void keep() override { inner_->keep(); }
   std::string instead_of_greeting() const override { return inner_->instead_of_greeting(); }
+  std::string why_blocked() const override { return inner_->why_blocked(); }
+  std::string announce_span(std::chrono::milliseconds span) override {
+    return inner_->announce_span(span);
+  }
   void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
     inner_->request(where, name, request, std::move(handler));

@@ -18,7 +18,9 @@ User::User(Host& host)
 
 void User::use_locks(const std::vector<std::string>& names) {
   const Scenario& scenario = sim_.scenario;
-  const auto times = between(sim_.random, 1U, scenario.lease_times_max);
+  const auto times = !scenario.switchovers ? between(sim_.random, 1U, scenario.lease_times_max)
+                     : chance(300'000)     ? scenario.lease_times_max
+                                           : 1U;
   terms_ = Terms{.lease = scenario.lease * times, .stop = scenario.stop * times};
   if (scenario.modes == ModeKind::shared_too && chance(600'000)) {
     sharing_.mode = Sharing::Mode::shared;

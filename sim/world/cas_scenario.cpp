@@ -6,6 +6,7 @@
 #include "base/random.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/world/pruning_scenario.hpp"
+#include "sim/world/scenario_shapes.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -19,6 +20,7 @@ void draw_cas_losses(Scenario& scenario, Random& random) {
   scenario.remove_every = sometimes(scenario.cas == CasFlavor::kubernetes ? 600'000 : 200'000);
   scenario.failover_every = sometimes(is_postgresql ? 500'000 : 0);
   scenario.restore_every = sometimes(is_postgresql ? 200'000 : 0);
+  scenario.dump_every = sometimes(is_postgresql ? 200'000 : 0);
   scenario.loss_after_write = happens(random, 500'000) ? between(random, 1U, 60'000U) : 0;
   if (scenario.loses_records()) {
     scenario.faulty *= 2;
@@ -27,6 +29,49 @@ void draw_cas_losses(Scenario& scenario, Random& random) {
   if (scenario.restore_every.count() != 0) {
     scenario.package_share = 0;  // The operator can stop only users that have one process.
   }
+}
+
+// An announcement and the memory of a witness last a minute, so these runs are long. The longest
+// timeout is renewed so rarely that a wrongly shortened wait ends before its holder notices.
+void draw_switchovers(Scenario& scenario, Random& random) {
+  using std::chrono::seconds;
+  const auto sometimes = [&](std::uint32_t share, Nanoseconds mean) {
+    return happens(random, share) ? mean : Nanoseconds(0);
+  };
+  scenario.switchovers = true;
+  scenario.lease = seconds(5);
+  scenario.stop = seconds(random.below(2));
+  scenario.lease_times_max = 12;
+  scenario.clients = std::clamp<std::size_t>(scenario.clients, 3, 5);
+  scenario.locks = std::min<std::size_t>(scenario.locks, 2);
+  scenario.hold_max = seconds(between(random, 10U, 90U));
+  scenario.think_max = seconds(between(random, 2U, 60U));
+  scenario.patience_max = seconds(between(random, 2U, 90U));
+  scenario.once_share = happens(random, 300'000) ? 500'000 : 0;
+  scenario.package_share = 0;
+  scenario.exit_share = happens(random, 700'000) ? 0 : scenario.exit_share;
+  scenario.delay_max = std::min<Nanoseconds>(scenario.delay_max, std::chrono::milliseconds(50));
+  scenario.delay_min = std::min(scenario.delay_min, scenario.delay_max / 2);
+  scenario.faulty = seconds(300);
+  scenario.events_max = 12'000;
+  without_faults(scenario);
+  scenario.slow_message = happens(random, 300'000) ? 20'000 : 0;
+  scenario.slow_max = 2 * scenario.lease;
+  scenario.lose_reply = happens(random, 200'000) ? 10'000 : 0;
+  scenario.cut_every = sometimes(400'000, seconds(40));
+  scenario.pause_every = sometimes(400'000, seconds(30));
+  scenario.kill_every = sometimes(200'000, seconds(60));
+  scenario.cut_max = scenario.pause_max = 4 * scenario.lease;
+  scenario.down_max = scenario.lease / 2;
+  scenario.failover_every = seconds(between(random, 20U, 120U));
+  scenario.dump_every = sometimes(100'000, seconds(150));
+  scenario.restore_every = sometimes(50'000, seconds(150));
+  scenario.remove_every = sometimes(100'000, seconds(100));
+  scenario.loss_after_write = happens(random, 300'000) ? 10'000 : 0;
+  // A client whose wall clock is hours off fixes the spans in use as soon as it may.
+  scenario.wall_error = std::chrono::hours(happens(random, 400'000) ? 3 : 0);
+  scenario.upgrades = happens(random, 150'000);
+  scenario.breaks = scenario.expects_refusals = happens(random, 200'000);
 }
 
 void draw_bucket_quirks(Scenario& scenario, Random& random) {
@@ -42,7 +87,7 @@ void draw_bucket_quirks(Scenario& scenario, Random& random) {
   }
 }
 
-void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
+void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed, Random& random) {
   const Nanoseconds lease = scenario.lease;
   switch (plant) {
     case Plant::s3_no_nonce:  // A late write must meet the placeholder of a later creation.
@@ -88,6 +133,24 @@ void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
       scenario.lose_request = scenario.lose_reply = 0;
       scenario.think_max = lease / 4;
       break;
+    case Plant::cas_table_ignored:
+      scenario.dump_every = 2 * lease;
+      scenario.lose_request = scenario.lose_reply = 0;
+      scenario.think_max = lease / 4;
+      break;
+    case Plant::cas_raise_not_delayed:
+      draw_switchovers(scenario, random);
+      break;
+    case Plant::cas_release_opens_lock:
+      need_silent_holders(scenario);
+      scenario.work_through_pause = 1'000'000;
+      scenario.hold_max = lease;
+      scenario.failover_every = 3 * lease;
+      scenario.lose_request = scenario.lose_reply = scenario.once_share = 0;
+      scenario.clients = 5;
+      scenario.modes = ModeKind::shared_too;
+      scenario.capacity = 1;
+      break;
     default:
       break;
   }
@@ -114,7 +177,12 @@ void draw_cas(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
   scenario.queues = true;
   scenario.notifies = happens(random, 700'000) && scenario.cas != CasFlavor::s3;
   if (limits.plant != Plant::none) {
-    prepare_cas_for(limits.plant, scenario, seed);
+    prepare_cas_for(limits.plant, scenario, seed, random);
+    return;
+  }
+  if (limits.only_switchovers) {
+    scenario.calm = false;
+    draw_switchovers(scenario, random);
     return;
   }
   if (!scenario.brief && (happens(random, 250'000) || limits.only_pruning)) {
@@ -150,6 +218,8 @@ std::string cas_text(const Scenario& scenario) {
          (scenario.notifies ? " notifies=1" : " notifies=0") +
          (scenario.upgrades ? " upgrades" : "") + span("remove", scenario.remove_every) +
          span("failover", scenario.failover_every) + span("restore", scenario.restore_every) +
+         span("dump", scenario.dump_every) + (scenario.switchovers ? " switchovers" : "") +
+         (scenario.breaks ? " breaks" : "") +
          " loss_after_write=" + std::to_string(scenario.loss_after_write);
 }
 

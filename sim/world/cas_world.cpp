@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/backends/cas/rules/cas_root.hpp"
-#include "client/engine/cluster.hpp"
+#include "client/backends/cas/rules/root_watch.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
 
 namespace dexlock::sim {
@@ -19,20 +19,8 @@ std::chrono::milliseconds max_timeout_of(const Scenario& scenario) {
 void CasWorld::add_servers() {
   route_cas_links(sim_, server_);
   has_lowered_wait_ = sim_.scenario.failover_every.count() != 0 && sim_.plant == Plant::none &&
-                      happens(sim_.random, 400'000);
-  // In a brief run, the `idle` checker would count the time that forming a group takes.
-  if (sim_.scenario.brief || has_lowered_wait_) {
-    const std::string key(kCasRootKey);
-    const CasRoot root{.incarnation = "preformed",
-                       .group = group_digest("preformed\n"),
-                       .active = true,
-                       .lineage = server_.read(key).lineage,
-                       .longest = sim_.scenario.cas == CasFlavor::postgresql
-                                      ? max_timeout_of(sim_.scenario) / (has_lowered_wait_ ? 3 : 1)
-                                      : std::chrono::milliseconds(0)};
-    static_cast<void>(server_.write({key, "", root.lineage, root_text(root)}));
-    server_.bucket.objects[key] = {"preformed", root_text(root)};
-  }
+                      happens(sim_.random, sim_.scenario.switchovers ? 100'000 : 400'000);
+  form_group();
   if (sim_.scenario.bucket.ignores_if_match || sim_.scenario.bucket.ignores_if_none_match) {
     sim_.ends_at = sim_.scenario.faulty;  // Every client is refused.
     sim_.findings.ignore("refusal");
@@ -42,6 +30,59 @@ void CasWorld::add_servers() {
       sim_.findings.ignore(judge);
     }
   }
+}
+
+// Clients create only the newest format. In a brief run, the `idle` checker would count the time
+// that forming a group takes.
+void CasWorld::form_group() {
+  const Scenario& scenario = sim_.scenario;
+  if (scenario.cas != CasFlavor::postgresql) {
+    if (scenario.brief) {
+      server_.form_group({});
+    }
+    return;
+  }
+  CasRoot root{.longest = max_timeout_of(scenario) / (has_lowered_wait_ ? 3 : 1)};
+  const bool is_old =
+      scenario.upgrades || happens(sim_.random, scenario.switchovers ? 50'000 : 200'000);
+  if (!is_old) {
+    root.upgrade = kUpgradeDecided;
+    root.spans = {.longest = scenario.lease + scenario.stop, .raised_at = true_wall_time({})};
+  }
+  if (is_old || scenario.brief || scenario.switchovers || has_lowered_wait_) {
+    server_.form_group(root);
+  }
+  if (!is_old && scenario.switchovers && happens(sim_.random, 750'000)) {
+    // Like a client's, this write may still be lost.
+    const CasRead seen = server_.read(std::string(kCasRootKey));
+    root = parse_root(seen.text).value();
+    root.spans->state = SpansInUse::State::fixed;
+    static_cast<void>(
+        server_.write({std::string(kCasRootKey), seen.version, seen.lineage, root_text(root)}));
+  }
+  spans_in_use_ = scenario.lease + scenario.stop;
+}
+
+// A second failover may follow at once, which skips a timeline, or before the wait has ended.
+void CasWorld::fail_over() {
+  using enum CasServer::Failover;
+  server_.fail_over(happens(sim_.random, 300'000) ? clean : lossy);
+  if (happens(sim_.random, 500'000)) {
+    server_.go_down_for(between(sim_.random, {}, sim_.scenario.down_max));
+  }
+  if (happens(sim_.random, 50'000)) {
+    server_.fail_over();
+  } else if (sim_.scenario.switchovers && happens(sim_.random, 300'000)) {
+    fail_over_within(6 * sim_.scenario.lease);
+  }
+}
+
+void CasWorld::fail_over_within(Nanoseconds longest) {
+  sim_.after(between(sim_.random, {}, longest), [this] {
+    if (!sim_.healed) {
+      fail_over();
+    }
+  });
 }
 
 std::vector<std::string> CasWorld::list_for_host() {
@@ -61,11 +102,12 @@ void CasWorld::plan_server_faults() {
   repeat(scenario.hang_every, [this] { server_.hang(); });
   repeat(scenario.reset_every, [this] { server_.disconnect_listeners(); });
   repeat(scenario.remove_every, [this] { delete_lock(); });
-  repeat(scenario.failover_every, [this] { server_.fail_over(); });
+  repeat(scenario.failover_every, [this] { fail_over(); });
+  repeat(scenario.dump_every, [this] { server_.restore_dump(); });
   repeat(scenario.restore_every, [this] { restore(); });
   plan_root_changes();
   plan_upgrade();
-  if (has_lowered_wait_) {
+  if (has_lowered_wait_ || (scenario.switchovers && happens(sim_.random, 500'000))) {
     server_.delay_standbys();
     repeat(2 * scenario.failover_every, [this] { server_.delay_standbys(); });
   }
@@ -77,12 +119,24 @@ void CasWorld::plan_server_faults() {
     if (scenario.failover_every.count() != 0 && sim_.fault(scenario.loss_after_write / 4)) {
       sim_.after(between(sim_.random, {}, 4 * scenario.delay_max), [this] { server_.fail_over(); });
     }
+    // A witness is most likely to be wrong just after the spans in use have risen.
+    const auto root = scenario.switchovers ? parse_root(server_.read(std::string(kCasRootKey)).text)
+                                           : std::nullopt;
+    if (root && root->spans &&
+        std::exchange(spans_in_use_, root->spans->longest) < root->spans->longest &&
+        sim_.fault(600'000)) {
+      fail_over_within(4 * scenario.lease);
+    }
   };
 }
 
 void CasWorld::plan_root_changes() {
   const Scenario& scenario = sim_.scenario;
   if (!scenario.loses_records() || sim_.plant != Plant::none) {
+    return;
+  }
+  // These changes also let the standbys catch up, so they would make most failovers harmless.
+  if (scenario.switchovers && happens(sim_.random, 850'000)) {
     return;
   }
   if (happens(sim_.random, 400'000)) {
@@ -102,15 +156,14 @@ void CasWorld::plan_root_changes() {
   }
 }
 
-// The command rarely finds all locks free, but its later steps must be safe while they are held.
-// Most runs therefore continue as if an earlier command had been killed after its decision.
+// In some runs, version 0.8.0 has begun to upgrade the table, and was killed after its decision.
 void CasWorld::plan_upgrade() {
-  if (!sim_.scenario.upgrades || happens(sim_.random, 200'000)) {
+  if (!sim_.scenario.upgrades || happens(sim_.random, 700'000)) {
     return;
   }
   sim_.after(between(sim_.random, {}, sim_.scenario.faulty / 2), [this] {
     server_.change_root([](CasRoot root) {
-      root.upgrade = kUpgradeDecided;
+      root.upgrade = root.spans ? root.upgrade : std::string(kUpgradeDecided);
       return root;
     });
   });
@@ -143,7 +196,9 @@ void CasWorld::restore() {
 Nanoseconds CasWorld::progress_bound() const {
   const Scenario& scenario = sim_.scenario;
   const std::size_t stand_ins = scenario.loses_records() ? scenario.locks : 0;
-  return World::progress_bound() + max_timeout_of(scenario) * static_cast<std::int64_t>(stand_ins);
+  const bool may_announce = scenario.switchovers;
+  return World::progress_bound() + max_timeout_of(scenario) * static_cast<std::int64_t>(stand_ins) +
+         kAnnouncementTime * (may_announce ? 1 : 0);
 }
 
 }  // namespace dexlock::sim

@@ -3,6 +3,7 @@
 // Threads: none.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ class CasWorld : public World {
   void plan_server_faults() override;
   std::size_t places() const override { return 1; }
 
+  void form_group();
+  void fail_over();
+  void fail_over_within(Nanoseconds longest);
   void plan_root_changes();
   void plan_upgrade();
   void delete_lock();
@@ -32,6 +36,7 @@ class CasWorld : public World {
 
   CasServer server_{sim_};
   bool has_lowered_wait_ = false;
+  std::chrono::milliseconds spans_in_use_{};  // This is from the latest write of the root.
 };
 
 }  // namespace dexlock::sim

@@ -69,6 +69,7 @@ void draw_pipelines(Scenario& scenario, Random& random) {
   scenario.think_max = std::min<Nanoseconds>(scenario.think_max, scenario.lease);
   // A lost record takes its reservations with it.
   scenario.remove_every = scenario.restore_every = scenario.failover_every = Nanoseconds(0);
+  scenario.dump_every = Nanoseconds(0);
 }
 
 void need_deployers(Scenario& scenario, Random& random) {

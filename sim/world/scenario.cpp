@@ -177,7 +177,8 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   }
   constexpr std::uint64_t kBriefEvery = 16;
   constexpr std::uint64_t kBrief = 2;
-  const bool brief = seed % kBriefEvery == kBrief && limits.plant == Plant::none;
+  const bool brief =
+      seed % kBriefEvery == kBrief && limits.plant == Plant::none && !limits.only_switchovers;
   const bool absences = brief && (seed / kBriefEvery) % 2 == 1 && limits.servers == 0 &&
                         !limits.has_external_store() && !limits.only_brief;
   if (limits.only_absences || (absences && !limits.unbounded_clocks)) {

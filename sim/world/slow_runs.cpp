@@ -52,6 +52,7 @@ void stretch_times(Scenario& scenario, std::chrono::milliseconds lease) {
                             &scenario.suspend_every,
                             &scenario.restore_every,
                             &scenario.remove_every,
+                            &scenario.dump_every,
                             &scenario.failover_every}) {
     *span *= factor;
   }

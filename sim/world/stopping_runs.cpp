@@ -29,6 +29,7 @@ Scenario draw_stopping_mix(std::uint64_t seed, const MixLimits& limits) {
   scenario.think_max = 4 * scenario.lease;
   // A lost record takes its outcome and its finished jobs with it.
   scenario.remove_every = scenario.restore_every = scenario.failover_every = Nanoseconds(0);
+  scenario.dump_every = Nanoseconds(0);
   return scenario;
 }
 

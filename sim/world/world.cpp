@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/runtime/server.hpp"
+#include "sim/users/breaker.hpp"
 #include "sim/users/deployer.hpp"
 #include "sim/users/freezer.hpp"
 #include "sim/users/lease_user.hpp"
@@ -79,6 +80,9 @@ void World::add_users() {
   add_shell_scripts();
   if (scenario.freezes) {
     users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
+  }
+  if (scenario.breaks) {
+    users_.push_back(std::make_unique<Breaker>(sim_.add_host(list_for_host())));
   }
   if (scenario.upgrades) {
     users_.push_back(std::make_unique<Upgrader>(sim_.add_host(list_for_host())));

@@ -22,8 +22,15 @@ using Replication = CasStore::Replication;
 
 class CasRecovery : public Scripted {
  protected:
+  static CasServer postgresql_in(Simulation& simulation) {
+    simulation.scenario.cas = CasFlavor::postgresql;
+    return CasServer(simulation);
+  }
+
+  // The root has the first format, which several tests expect to stay as it is.
   void SetUp() override {
     route_cas_links(sim, server);
+    server.form_group({.longest = 60s});
     ASSERT_EQ(next_token(), 1U);
   }
 
@@ -65,7 +72,7 @@ class CasRecovery : public Scripted {
   auto lock() const { return parse_stored_lock(server.read("lock/a").text).value(); }
   bool has_first_format() const { return server.read("root").text.starts_with("dex-lock-root-1 "); }
 
-  CasServer server{sim};
+  CasServer server = postgresql_in(sim);
 };
 
 TEST_F(CasRecovery, AHolderKeepsItsLockWhileTheEpochIsRaised) {
@@ -121,7 +128,7 @@ TEST_F(CasRecovery, InspectionChangesNothingEvenAfterAFailover) {
   EXPECT_EQ(server.read("check").version, "");
 }
 
-TEST_F(CasRecovery, AHolderSurvivesADeclaredFailoverUntilTheDeclarationIsWithdrawn) {
+TEST_F(CasRecovery, AFailoverNeedsNoWaitUntilTheDeclarationIsWithdrawn) {
   ASSERT_TRUE(change({.lossless = true}));
   const auto held = take(host());
   ASSERT_TRUE(held);
@@ -129,12 +136,12 @@ TEST_F(CasRecovery, AHolderSurvivesADeclaredFailoverUntilTheDeclarationIsWithdra
   advance(30s);
   EXPECT_TRUE((*held)->holds());
   ASSERT_TRUE(change({.lossless = false}));
-  EXPECT_TRUE(has_first_format());
+  EXPECT_TRUE(root().settled);
   advance(30s);
   EXPECT_TRUE((*held)->holds());
   server.fail_over();
   advance(10s);
-  EXPECT_FALSE((*held)->holds());
+  EXPECT_FALSE(root().settled);
   EXPECT_EQ(root().longest, 60s);
 }
 

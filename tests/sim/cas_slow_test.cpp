@@ -157,10 +157,10 @@ TEST_F(CasCalls, TheCheckFailsIfTheRegistryHasNoRoomForANewName) {
   while (shard.entries.size() < kShardEntriesMax - 1) {
     shard.entries[std::to_string(shard.entries.size())];
   }
-  ASSERT_TRUE(server.write({"registry/0", "", 0, shard_text(shard)}));
+  ASSERT_TRUE(server.write({"registry/0", "", {}, shard_text(shard)}));
   EXPECT_TRUE(passes_check());
   shard.entries["last"];
-  ASSERT_TRUE(server.write({"registry/1", "", 0, shard_text(shard)}));
+  ASSERT_TRUE(server.write({"registry/1", "", {}, shard_text(shard)}));
   EXPECT_FALSE(passes_check());
 }
 

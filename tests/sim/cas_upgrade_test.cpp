@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -29,6 +28,7 @@ class CasUpgrade : public Scripted {
 
   void SetUp() override {
     route_cas_links(sim, server);
+    server.form_group({.longest = 5min});
     ASSERT_EQ(next_token("a"), 1U);
   }
 
@@ -114,40 +114,28 @@ TEST_F(CasUpgrade, ALockThatHasMovedStaysClosedAfterADeletion) {
   EXPECT_TRUE(refused.error().text.contains(before.note.substr(0, 30))) << refused.error().text;
 }
 
-TEST_F(CasUpgrade, IsRefusedWhileALockIsHeldButNotByALongDeadHolder) {
-  Process& holder = start_process(host());
-  const auto held = holder.lease_source().acquire({.name = "a", .timeout = 9s}, {}, {});
+TEST_F(CasUpgrade, KeepsAHolderAndRecordsItsSpan) {
+  const auto held =
+      start_process(host()).lease_source().acquire({.name = "a", .timeout = 100s}, {}, {});
   ASSERT_TRUE(held);
-  const std::string version = server.read("root").version;
-  const auto refused = upgrade();
-  ASSERT_FALSE(refused);
-  EXPECT_TRUE(refused.error().text.contains("the lock a is held")) << refused.error().text;
-  EXPECT_EQ(server.read("root").version, version);
-  holder.kill();
+  ASSERT_TRUE(upgrade());
+  EXPECT_EQ(root().spans.value().longest, 100s);
   advance(2min);
-  EXPECT_TRUE(upgrade());
+  EXPECT_TRUE((*held)->holds());
 }
 
-TEST_F(CasUpgrade, IsWithdrawnSoonIfALockIsTakenAfterItsAnnouncement) {
-  LeasePointer held;
-  std::optional<Nanoseconds> granted_at;
-  bool has_started = false;
-  server.after_write = [&] {
-    if (!root().upgrade.empty() && !std::exchange(has_started, true)) {
-      sim.after(9s, [&] {
-        start_process(host()).lease_source().start_acquire({.name = "a"}, {}, {}, [&](auto lease) {
-          held = std::move(lease).value();
-          granted_at = sim.now();
-        });
-      });
-    }
-  };
-  EXPECT_FALSE(upgrade());
-  server.after_write = nullptr;
-  ASSERT_TRUE(granted_at);
-  EXPECT_LT(sim.now() - *granted_at, 3s);
-  EXPECT_TRUE(server.read("root").text.starts_with("dex-lock-root-1 "));
-  EXPECT_FALSE(shard_of("a").is_closed);
+TEST_F(CasUpgrade, RecordsTheSpanOfAGrantThatArrivesAfterItsSearch) {
+  const LeaseSource source = start_process(host()).lease_source();
+  ASSERT_TRUE(source.acquire({.name = "a", .timeout = 9s}, {}, {}).value()->release(9s));
+  server.write_delay = 20s;
+  LeasePointer late;
+  source.start_acquire({.name = "a", .timeout = 200s}, {}, {},
+                       [&late](auto granted) { late = std::move(granted.value()); });
+  advance(100ms);
+  server.write_delay = {};
+  ASSERT_TRUE(upgrade());
+  ASSERT_TRUE(advance_until([&late] { return late != nullptr; }));
+  EXPECT_EQ(root().spans.value().longest, 200s);
 }
 
 TEST_F(CasUpgrade, ReportsNoSuccessWhileAStandbyIsBehind) {
@@ -198,7 +186,7 @@ TEST_P(InterruptedCasUpgrade, LeavesTheLocksSafeAndCanBeRepeated) {
   expect_safe_deletion("b");
 }
 
-// It writes the root twice, 16 shards, a key and a shard for each lock, and the root again.
+// It writes 16 shards, a key and a shard for each lock, and the root three times.
 INSTANTIATE_TEST_SUITE_P(EveryWrite, InterruptedCasUpgrade, testing::Range(1, 24));
 
 // The parameter says whether the table is upgraded.

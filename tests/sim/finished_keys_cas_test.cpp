@@ -38,7 +38,7 @@ TEST_F(KeysAtTheNameLimit, CauseAnErrorInsteadOfARepetition) {
     while (names.entries.size() < kShardEntriesMax) {
       names.entries[std::to_string(names.entries.size())];
     }
-    ASSERT_TRUE(server.write({key, stored.version, 0, shard_text(names)}));
+    ASSERT_TRUE(server.write({key, stored.version, {}, shard_text(names)}));
   }
   const auto acquire = [this](const std::string& key) {
     return start_process(host).lease_source().acquire({.name = "mail"}, {.once = key}, {});

@@ -28,12 +28,28 @@ TEST(SimulatedCasStore, FindsNothingAndReachesEveryFault) {
     counts.add_all(campaign.counts());
   }
   EXPECT_EQ(counts.of(Seen::check_gave_up), 0U);
-  for (const Seen what :
-       {Seen::told_chosen, Seen::grants, Seen::beats_taken, Seen::evictions, Seen::losses,
-        Seen::fast_chosen, Seen::inherited, Seen::pushes, Seen::freezes, Seen::records_pruned,
-        Seen::hangs, Seen::machine_crashes, Seen::cas_races_lost, Seen::cas_late_calls,
-        Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores, Seen::cas_upgrades}) {
+  for (const Seen what : {Seen::told_chosen,    Seen::grants,
+                          Seen::beats_taken,    Seen::evictions,
+                          Seen::losses,         Seen::fast_chosen,
+                          Seen::inherited,      Seen::pushes,
+                          Seen::freezes,        Seen::records_pruned,
+                          Seen::hangs,          Seen::machine_crashes,
+                          Seen::cas_races_lost, Seen::cas_late_calls,
+                          Seen::cas_deletions,  Seen::cas_failovers,
+                          Seen::cas_restores,   Seen::cas_upgrades,
+                          Seen::cas_dumps,      Seen::cas_holders_resumed}) {
     EXPECT_GT(counts.of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
+  }
+}
+
+TEST(SimulatedCasStore, SwitchoversReachEveryRule) {
+  Campaign campaign({.cas = CasFlavor::postgresql, .only_switchovers = true});
+  for (std::uint64_t seed = 101; seed <= 125; ++seed) {
+    ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
+  }
+  for (const Seen what : {Seen::cas_holders_continued, Seen::cas_spans_fixed,
+                          Seen::cas_announcements, Seen::cas_waits_shortened, Seen::locks_broken}) {
+    EXPECT_GT(campaign.counts().of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }
 
@@ -149,7 +165,8 @@ INSTANTIATE_TEST_SUITE_P(Each, PlantedInCasStore,
                                          std::pair{"cas-timeline-ignored", "holds"},
                                          std::pair{"cas-settled-early", "holds"},
                                          std::pair{"cas-closed-entry-ignored", "tokens"},
-                                         std::pair{"cas-closed-floor-ignored", "tokens"}));
+                                         std::pair{"cas-closed-floor-ignored", "tokens"},
+                                         std::pair{"cas-table-ignored", "tokens"}));
 
 }  // namespace
 }  // namespace dexlock::sim
