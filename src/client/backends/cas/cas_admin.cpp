@@ -334,7 +334,7 @@ class CasAdmin final : public ExternalAdmin {
                       ", so its tokens are unknown; pass --above with the highest token that may "
                       "have been granted");
     }
-    // A recreated root has the newest format, which must not lock out the clients of an older table.
+    // A recreated root has the newest format, which must not lock out an older table's clients.
     const bool is_older_table =
         place_.catalog.is_root_unused() &&
         (are_all_closed(shards) ||

@@ -1,5 +1,5 @@
-// Upgrades a table, so that each lock has its own key in the registry, and the root has the spans in
-// use. The section "An upgraded table" of docs/internals/cas.md has the steps and their proof.
+// Upgrades a table, so that each lock has its own key in the registry, and the root has the spans
+// in use. "An upgraded table" in docs/internals/cas.md has the steps and their proof.
 //
 // Threads: as BlockingCas.
 #pragma once

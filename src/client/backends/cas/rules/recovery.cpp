@@ -176,8 +176,8 @@ void end_stand_in(const CasRoot& root, StoredLock& lock, Record& record, const H
   }
 }
 
-// Shortens each stand-in to its own span if the root is settled. Without a stand-in, the holders get
-// their mode back.
+// Shortens each stand-in to its own span if the root is settled. Without a stand-in, the holders
+// get their mode back.
 StoredLock after_the_wait(const CasRoot& root, StoredLock lock) {
   Record record = lock.durable.value;
   for (const Holder& holder : lock.durable.value->holders) {
