@@ -107,6 +107,8 @@ start_pooler() {
   sql -c 'DROP TABLE production.dex_lock'
   DEXLOCK_SERVERS="$URL?schema=production" run on_new_host next_token job
   [ "$output" != 3 ]
+  DEXLOCK_SERVERS="$URL?schema=public" run -125 on_new_host dex-lock run job -- true
+  [[ $output == *"this database keeps locks in staging.dex_lock"* ]]
   sql -c 'SET client_min_messages = warning' -c 'DROP SCHEMA staging, production CASCADE'
 }
 

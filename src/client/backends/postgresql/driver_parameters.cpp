@@ -111,7 +111,7 @@ std::unexpected<Error> refuse_driver_parameter(std::string_view name, std::strin
               fmt::format("dex-lock cannot use the URL parameter \"{}\"; {}", name, advice));
 }
 
-// Returns an empty text if the application's tables are in public, as they are without a path.
+// Any path that starts with public selects the same locks, so it is shortened to that schema.
 std::string own_search_path(std::string text) {
   std::ranges::replace(text, '\'', '"');  // Rails passes the text to SET, which takes both quotes.
   std::string path;
@@ -121,7 +121,7 @@ std::string own_search_path(std::string text) {
     path += (path.empty() || name.empty() ? "" : ",") + std::string(name);
     first = first.empty() && name != "$user" && name != "\"$user\"" ? name : first;
   }
-  return ascii_lowercase(first) == "public" || first == "\"public\"" ? "" : path;
+  return ascii_lowercase(first) == "public" || first == "\"public\"" ? "public" : path;
 }
 
 class DriverTranslation {

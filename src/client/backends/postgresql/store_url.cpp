@@ -40,11 +40,17 @@ bool may_expose_password(std::string_view url, std::string_view hosts) {
   return false;
 }
 
-// The other parameters would only make every message longer.
 bool selects_locks(std::string_view name) {
   return name == "host" || name == "hostaddr" || name == "port" || name == "dbname" ||
          name == "service" || name == "options" || name == "user" || name == "lock_schema" ||
          name == "search_path";
+}
+
+// The other parameters would only make every message longer. The path public only keeps a client
+// from using another schema's table, and never selects other locks than the plain URL.
+bool names_destination(std::string_view parameter) {
+  return selects_locks(parameter.substr(0, parameter.find('='))) &&
+         parameter != "search_path=public" && !has_secret_setting(parameter);
 }
 
 // An @ in any other parameter probably ends a password that has an unescaped ? in it.
@@ -137,8 +143,7 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
     follows_secret = follows_secret || name.contains("password") || name.contains("secret") ||
                      name.ends_with("_key") || name.contains('%');
     // Older versions saved their state under the shown address, which always had the schema.
-    if (name == "lock_schema" ||
-        (!follows_secret && selects_locks(name) && !has_secret_setting(parameter))) {
+    if (name == "lock_schema" || (!follows_secret && names_destination(parameter))) {
       append_parameter(entry.shown, parameter);
     }
   }
@@ -150,7 +155,7 @@ std::string postgresql_destination(const ServerEntry& entry) {
   const UrlParts parts = split_url(entry.address);
   for (const std::string_view parameter : parts.parameters) {
     const std::string_view name = parameter.substr(0, parameter.find('='));
-    if (name == "lock_schema" || (selects_locks(name) && !has_secret_setting(parameter))) {
+    if (name == "lock_schema" || names_destination(parameter)) {
       append_parameter(url, parameter);
     }
   }

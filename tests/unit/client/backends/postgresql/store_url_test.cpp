@@ -49,7 +49,13 @@ TEST(StoreUrl, TheUsualUrlsOfDriversEqualThePlainOne) {
         "postgresql://db/app?lock_schema_check=strict",
         "postgres://db/app?pool_max_conns=10&search_path=%22$user%22,+public",
         "jdbc:postgresql://db/app?currentSchema=PUBLIC&ssl=false&targetServerType=primary"}) {
-    EXPECT_EQ(entry(url), entry("postgresql://db/app")) << url;
+    const ServerEntry parsed = entry(url);
+    const std::string plain = "postgresql://db/app";
+    EXPECT_EQ(parsed.shown, plain) << url;
+    EXPECT_EQ(postgresql_destination(parsed), plain) << url;
+    EXPECT_EQ(parsed.address, url.contains("path=") || url.contains("chema=")
+                                  ? plain + "?search_path=public"
+                                  : plain);
   }
 }
 
