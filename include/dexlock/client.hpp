@@ -1,7 +1,7 @@
 // A Client takes locks on the lock servers that you name. Start reading here: this header includes
 // everything that an application needs.
 //
-//   auto client = dexlock::Client::connect({.servers = database_url}, {.lock_schema = "locks"});
+//   auto client = dexlock::Client::connect({.servers = database_url});
 //   if (!client) return report(client.error().text);
 //   auto lease = client->acquire({.name = "migrate", .wait = std::chrono::minutes(10)});
 //   if (!lease) return report(lease.error().text);
@@ -79,9 +79,8 @@ struct ClientOptions {
 // These options are a separate argument of Client::connect(), because programs that were linked
 // with an earlier version depend on the size of ClientOptions.
 struct ExtraClientOptions {
-  // The PostgreSQL schema of the lock table, which keeps it away from your migration tool. You get
-  // the same locks as with ?lock_schema=NAME in the URL, and all clients must use the same schema.
-  // Requests fail with bad_config while the search path leads to a lock table in another schema.
+  // The PostgreSQL schema of the lock table, like ?lock_schema=NAME in the URL. Without it, the
+  // client uses the database's table. Requests fail with bad_config if only other schemas have one.
   ClientOptions::Text lock_schema{};
   // The group that the servers must belong to, by the ID that `dex-lock doctor` prints. Requests
   // fail with bad_config if the servers are empty or belong to another group.

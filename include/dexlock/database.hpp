@@ -14,10 +14,10 @@ namespace dexlock {
 
 // An empty field leaves its setting unchanged.
 struct DatabaseSettings {
-  // Holders keep their locks in a failover. After a promotion that may have lost writes, you must
-  // then call declare_restored() before any client connects.
+  // A failover blocks no lock. After a promotion that may have lost writes, you must then
+  // call declare_restored() before any client connects.
   std::optional<bool> lossless_failover = {};
-  // All locks are blocked for this long after writes may have been lost. Lowering it takes about
+  // Locks are blocked for up to this long after writes may have been lost. Lowering it takes about
   // 15 seconds. A client with a higher max_timeout raises it again. Setting the current value
   // confirms that the standbys have it, including those that this user cannot see.
   std::optional<std::chrono::milliseconds> failover_wait = {};

@@ -88,7 +88,7 @@ both_report() {
   kill "$(supervisor_of a web)"
   status_of web-a
 
-  postgresql sql "$PLACE/primary" -c 'CREATE ROLE reader LOGIN; GRANT SELECT ON dex_lock TO reader'
+  postgresql sql "$PLACE/primary" -c 'CREATE ROLE reader LOGIN; GRANT USAGE ON SCHEMA locks TO reader; GRANT SELECT ON dex_lock TO reader'
   configured "${url/app@/reader@}"
   both_report "permission denied"
   configured "${url/app@/missing@}"

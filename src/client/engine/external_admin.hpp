@@ -57,7 +57,7 @@ class ExternalAdmin {
   // a group gets the ID `group`, unless that is empty. See Capabilities::restore for these two.
   virtual AdminResult<void> declare_restored(FencingToken above, const std::string& group) = 0;
   virtual AdminResult<void> change_settings(const FailoverSettings& settings) = 0;
-  // Converts the store to the newest format. Only a store that has failover settings can be upgraded.
+  // Converts the store to the newest format. Only a store with failover settings supports that.
   virtual AdminResult<StoreUpgrade> upgrade() {
     return std::unexpected(Fault{FaultKind::refused, "this store cannot be upgraded"});
   }

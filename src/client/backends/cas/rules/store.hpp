@@ -48,7 +48,7 @@ struct CasRead {
   std::string origin_version = {};
   std::string origin_text = {};
   std::string database_name = {};  // This is in hexadecimal.
-  // The server has a database whose identifier and name are the second and third word of the origin.
+  // The server has a database whose identifier and name are words two and three of the origin.
   bool has_original_database = false;
 };
 
