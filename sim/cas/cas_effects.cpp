@@ -48,7 +48,7 @@ void CasEffects::on_put(const std::string& key, const std::string& before,
     // The record that the client has derived for the new generation is never written by itself.
     sim_.findings.ignore("linearizable");
     if (old->generation < intact_since_[stored->generation]) {
-      checkers.registers.on_made(record_after_loss(lock, *old), sim_.now(),
+      checkers.registers.on_made(record_after_loss(lock, *old, stored->generation), sim_.now(),
                                  Epoch{(lock.granted >> kTokenCountBits) + 1});
     } else if (durable.accepted == old->durable.accepted) {
       checkers.registers.on_made(durable.value, sim_.now(), epoch);
@@ -71,16 +71,19 @@ void CasEffects::on_put(const std::string& key, const std::string& before,
 }
 
 void CasEffects::on_restore(std::uint64_t generation) {
-  restored_generation_ = std::max(restored_generation_, generation);
+  restored_generations_.insert(generation);
   on_loss();
 }
 
 // Of the earlier tokens, a new generation may list only those of the record that has survived a
 // promotion, and only as suspended holders.
-Record CasEffects::record_after_loss(const Lock& lock, const StoredLock& old) const {
+Record CasEffects::record_after_loss(const Lock& lock, const StoredLock& old,
+                                     std::uint64_t generation) const {
   Record first;
   first.count = count_of({lock.granted});
-  if (old.generation > restored_generation_) {
+  // A client with a cached root may still write a generation that a restore has just ended.
+  if (restored_generations_.lower_bound(old.generation) ==
+      restored_generations_.lower_bound(generation)) {
     first.holders = old.durable.value->holders;
   }
   for (Holder& holder : first.holders) {

@@ -34,7 +34,8 @@ class CasEffects {
   };
 
   void on_root(const std::string& before, const std::string& text);
-  [[nodiscard]] Record record_after_loss(const Lock& lock, const StoredLock& old) const;
+  [[nodiscard]] Record record_after_loss(const Lock& lock, const StoredLock& old,
+                                         std::uint64_t generation) const;
   void count_continuing_holders(Lock& lock, const StoredLock& before, const StoredLock& after);
   void on_record(RegisterCheckers& checkers, Lock& lock, const Durable& before,
                  const Durable& after);
@@ -45,7 +46,7 @@ class CasEffects {
   // For each generation, this is the first one since which no write has been lost.
   std::map<std::uint64_t, std::uint64_t> intact_since_;
   std::map<std::string, Lock> locks_;
-  std::uint64_t restored_generation_ = 0;
+  std::set<std::uint64_t> restored_generations_;  // A restore has ended each of these.
   Nanoseconds lost_at_{};
 };
 

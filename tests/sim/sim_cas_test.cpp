@@ -28,16 +28,12 @@ TEST(SimulatedCasStore, FindsNothingAndReachesEveryFault) {
     counts.add_all(campaign.counts());
   }
   EXPECT_EQ(counts.of(Seen::check_gave_up), 0U);
-  for (const Seen what : {Seen::told_chosen,    Seen::grants,
-                          Seen::beats_taken,    Seen::evictions,
-                          Seen::losses,         Seen::fast_chosen,
-                          Seen::inherited,      Seen::pushes,
-                          Seen::freezes,        Seen::records_pruned,
-                          Seen::hangs,          Seen::machine_crashes,
-                          Seen::cas_races_lost, Seen::cas_late_calls,
-                          Seen::cas_deletions,  Seen::cas_failovers,
-                          Seen::cas_restores,   Seen::cas_upgrades,
-                          Seen::cas_dumps,      Seen::cas_holders_resumed}) {
+  for (const Seen what :
+       {Seen::told_chosen, Seen::grants, Seen::beats_taken, Seen::evictions, Seen::losses,
+        Seen::fast_chosen, Seen::inherited, Seen::pushes, Seen::freezes, Seen::records_pruned,
+        Seen::hangs, Seen::machine_crashes, Seen::cas_races_lost, Seen::cas_late_calls,
+        Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores, Seen::cas_upgrades,
+        Seen::cas_dumps}) {
     EXPECT_GT(counts.of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }
@@ -47,8 +43,9 @@ TEST(SimulatedCasStore, SwitchoversReachEveryRule) {
   for (std::uint64_t seed = 101; seed <= 125; ++seed) {
     ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
   }
-  for (const Seen what : {Seen::cas_holders_continued, Seen::cas_spans_fixed,
-                          Seen::cas_announcements, Seen::cas_waits_shortened, Seen::locks_broken}) {
+  for (const Seen what :
+       {Seen::cas_holders_resumed, Seen::cas_holders_continued, Seen::cas_spans_fixed,
+        Seen::cas_announcements, Seen::cas_waits_shortened, Seen::locks_broken}) {
     EXPECT_GT(campaign.counts().of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }

@@ -99,7 +99,8 @@ block_with() {
 @test "a pooler that refuses options gives an error with the fix" {
   start_pooler "$SERVER"
   run -125 token_at "$POOLED?options=-csearch_path%3Dshop"
-  [[ $output == *lock_schema=* ]]
+  [[ $output == *"the parameter search_path"* ]]
+  [ "$(token_at "$POOLED?search_path=shop")" = 1 ]
 }
 
 @test "clients with different search paths that race create one table" {
