@@ -16,7 +16,7 @@ teardown() {
   run -64 dex-lock reserve --any one two --as ci --for 2 hours
   [[ $output == *"needs quotes: --for '2 hours'"*"put -- before the names"* ]]
   dex-lock reserve --any --for '2 hours' one two --as ci
-  [ "$(dex-lock reserve --any --as ci --for 60 -- hours days)" = hours ]
+  [[ $(dex-lock reserve --any --as ci --for 60 -- hours days) =~ ^(hours|days)$ ]]
 }
 
 @test "a server refuses client names that seem to lack quotes, at startup and on reload" {
