@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
+import subprocess
 import time
 from types import TracebackType
 from typing import Any, Awaitable, Callable, Optional, Set, Type, TypeVar
@@ -18,6 +19,7 @@ from ._hold import Hold
 from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._outcome import has_left_thread_running, has_succeeded
+from ._run import Command, Run
 from ._turns import Turns
 
 Function = TypeVar("Function", bound=Callable[..., Awaitable[Any]])
@@ -96,6 +98,13 @@ class AsyncLock(LockBase):
             except Error:  # The lock is lost, or the known deadline must do.
                 reraise_if_from_handler()
         hold.require(need)
+
+    async def run(self, args: Command, **options: Any) -> subprocess.CompletedProcess[Any]:
+        """Works like Lock.run(). A cancellation takes effect when the command's processes have been stopped."""
+        run = Run(self._active(), args, **options)
+        await run.wait_async()
+        await self.check()
+        return run.result()
 
     async def fenced(self) -> None:
         """Records that the previous holder (`previous`) has been stopped."""

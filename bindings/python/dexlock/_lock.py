@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import os
+import subprocess
 import threading
 import time
 from types import TracebackType
@@ -20,6 +21,7 @@ from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Wanted
 from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._outcome import has_succeeded
+from ._run import Command, Run
 from ._threads import call_shielded, start_thread
 from ._turns import Turns
 
@@ -83,6 +85,17 @@ class Lock(LockBase):
         if not hold.lasts(need):
             hold.refresh()
         hold.require(need)
+
+    def run(self, args: Command, **options: Any) -> subprocess.CompletedProcess[Any]:
+        """Works like subprocess.run(), but stops the command and its descendants and raises Lost if the lock is lost.
+
+        The options are check, timeout, input, capture_output, stdin, stdout, stderr, text, encoding, errors, cwd and
+        env. None of the command's processes is left when the call returns or raises.
+        """
+        run = Run(self._active(), args, **options)
+        run.wait()
+        self.check()
+        return run.result()
 
     def fenced(self) -> None:
         """Records that the previous holder (`previous`) has been stopped."""
