@@ -2,13 +2,13 @@
 "use strict";
 
 const {spawn} = require("node:child_process");
-const {readFileSync} = require("node:fs");
 const {clearTimeout, setTimeout} = require("node:timers");
 const {isMainThread} = require("node:worker_threads");
 
-const {requireSameClock, uptime} = require("./clock.cjs");
+const {pause, requireSameClock, uptime} = require("./clock.cjs");
 const {DexLockError, checked} = require("./errors.cjs");
-const {PROTOCOL, cannotRun, chooseProgram} = require("./program.cjs");
+const {AgentOutput} = require("./output.cjs");
+const {PROTOCOL, STARTS_MAX, cannotRun, chooseProgram, isServiceSignal} = require("./program.cjs");
 const {startDirectory} = require("./settings.cjs");
 const {StartVariables} = require("./variables.cjs");
 
@@ -30,22 +30,10 @@ const SILENT_PERIODS_MAX = 12;
 const EXIT_LIMIT = 2000; // ms
 const EXIT_POLL = 2; // ms
 
-/**
- * Returns false on systems other than Linux. They have no containers, so an agent there outlives this process.
- * @param {number} pid
- */
-function isRunning(pid) {
-  try {
-    return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
-  } catch (error) {
-    return /** @type {NodeJS.ErrnoException} */ (error).code === "EMFILE";
-  }
-}
-
 /** @param {unknown} version */
 function isRecentEnough(version) {
   const [major, minor] = String(version).split(".").map(Number);
-  return major > 0 || minor >= 8;
+  return major > 0 || minor >= 9;
 }
 
 /** When the agent exits, every request that is still open receives an event called `ended`. */
@@ -55,22 +43,31 @@ class Agent {
 
   ended = false;
   eventsReceived = 0;
+  isInContainer = false;
   process;
   variables;
+  #onExit = () => {};
   /** @type {Promise<void>} */
-  #exit;
+  #exit = new Promise((resolve) => {
+    this.#onExit = resolve;
+  });
   /** @type {AgentEvent | undefined} */
   #refusal; // This is the answer to every request if the agent is too old.
   /** @type {Socket | null | undefined} */
   #input;
   /** @type {Socket | null | undefined} */
   #output;
+  /** @type {AgentOutput | undefined} */
+  #reader;
+  /** @type {string[] | undefined} */
+  #unsent = []; // Requests wait for `hello`, because an old agent ignores settings and could act on other locks.
   /** @type {number | undefined} */
   #pid;
   /** @type {Map<number, OnEvent>} */
   #told = new Map(); // This maps the ID of each open request to its callback.
   #lines = 0; // written to it: a request has the number of its line
-  #begun = ""; // a line that has not come to its end
+  #deferred = new Set(); // These are the IDs of the releases that wait for child processes.
+  #caughtUpAt = 0;
   #ahead = Infinity; // The agent's clock is at most this far ahead of uptime().
   #pingedAt = -1; // This many events had been received at the latest ping.
   #whyEnded = "dex-lock agent has exited: see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH";
@@ -83,40 +80,59 @@ class Agent {
       throw new DexLockError(
         "the package dexlock does not support Bun; use Node.js or Deno, or start the program with dex-lock run");
     }
-    // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
-    // in the first process of a container, which inherits all orphans.
-    const detaches = !isMainThread && process.pid !== 1;
-    const program = chooseProgram(settings?.env ?? process.env);
-    const cwd = settings && startDirectory(settings);
-    const env = detaches ? {...program.env, DEXLOCK_AGENT_DETACH: "1"} : program.env;
-    try {
-      uptime();
-      // A session of its own: what a terminal sends to this program must not end the locks.
-      this.process = spawn(program.path, ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env, cwd});
-    } catch (error) {
-      throw error instanceof DexLockError ? error : new DexLockError(cannotRun(program.path, error, env));
-    }
-    this.process.on("error", (error) => this.#end(cannotRun(program.path, error, env)));
-    this.#input = /** @type {Socket | undefined} */ (this.process.stdin); // none if too many files are open
-    this.#output = /** @type {Socket | undefined} */ (this.process.stdout);
-    if (detaches) {
-      Object.assign(this.process, {stdin: null}); // Node.js would close it when the direct child exits.
-    }
-    this.process.unref();
+    this.process = this.#start(chooseProgram(settings?.env ?? process.env), settings && startDirectory(settings), 1);
     Agent.#all.add(this);
-    this.#exit = new Promise((resolve) => this.process.on("close", resolve).on("error", resolve)).then(() => {
-      Agent.#all.delete(this);
-    });
+    this.#exit.then(() => Agent.#all.delete(this));
     if (!isMainThread) {
       process.off("beforeExit", Agent.#reapAll).once("beforeExit", Agent.#reapAll);
     }
-    this.#input?.cork(); // Requests wait for `hello`, because an old agent ignores settings and could act on other locks.
-    this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
-    this.#output?.on("error", () => {}).on("close", () => {
+  }
+
+  /**
+   * @param {ReturnType<typeof chooseProgram>} program
+   * @param {string | undefined} cwd
+   * @param {number} attempt
+   */
+  #start(program, cwd, attempt) {
+    // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
+    // in the first process of a container, which inherits all orphans.
+    const detaches = !isMainThread && process.pid !== 1;
+    const env = {...program.env, ...detaches && {DEXLOCK_AGENT_DETACH: "1"}};
+    /** @type {import("node:child_process").ChildProcess} */
+    let child;
+    try {
+      uptime();
+      // The agent gets a session of its own, so that a terminal's signals do not reach it.
+      child = spawn(program.path, ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env, cwd});
+    } catch (error) {
+      throw error instanceof DexLockError ? error : new DexLockError(cannotRun(program.path, error, env));
+    }
+    child.on("error", (error) => {
+      this.#end(cannotRun(program.path, error, env));
+      this.#onExit();
+    });
+    child.on("close", (_, signal) => {
+      if (this.#unsent && !this.ended && isServiceSignal(signal) && attempt < STARTS_MAX) {
+        try {
+          this.process = this.#start({...program, env}, cwd, attempt + 1);
+          return;
+        } catch (error) {
+          this.#whyEnded = /** @type {Error} */ (error).message;
+        }
+      }
       this.close();
       this.#end();
+      this.#onExit();
     });
-    this.#output?.setEncoding("utf8").on("data", (text) => this.#read(String(text)));
+    this.#input = /** @type {Socket | undefined} */ (child.stdin); // There is none if too many files are open.
+    this.#output = /** @type {Socket | undefined} */ (child.stdout);
+    if (detaches) {
+      Object.assign(child, {stdin: null}); // Node.js would close it when the direct child exits.
+    }
+    this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
+    this.#output?.on("close", () => this.#unsent || this.#onOutputEnd());
+    this.#reader = this.#output && new AgentOutput(this.#output, (line) => this.#onLine(line));
+    return child;
   }
 
   /**
@@ -137,7 +153,12 @@ class Agent {
     } else {
       this.#told.set(id, told);
       this.#output?.ref(); // An open request keeps the event loop alive.
-      this.#input?.write(line);
+      if (this.#unsent) {
+        this.process.ref(); // Its exit decides whether it is started again.
+        this.#unsent.push(line);
+      } else {
+        this.#input?.write(line);
+      }
     }
     return id;
   }
@@ -155,6 +176,9 @@ class Agent {
     this.#told.delete(id);
     if (this.#told.size === 0) {
       this.#output?.unref();
+      if (this.#unsent) {
+        this.process.unref();
+      }
     }
   }
 
@@ -189,14 +213,19 @@ class Agent {
   }
 
   /**
-   * The answer to a request; its refusal is thrown.
+   * Returns the answer to a request, and throws its refusal. A release that waits for children continues in the background.
    * @param {Record<string, unknown>} request
    */
   async call(request) {
     let id = 0;
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve) => {
-      id = this.ask(request, resolve);
+      id = this.ask(request, (event) => {
+        if (event.event === "waiting") {
+          this.#deferred.add(id);
+        }
+        resolve(event);
+      });
     });
     try {
       return checked(await this.watch(answer, USUAL_ANSWER_TIME));
@@ -232,18 +261,35 @@ class Agent {
     return uptime() + 10 + this.#ahead;
   }
 
-  /** Makes the agent release all locks and exit. */
+  /** Handles the events that the event loop has not read yet, and returns false if there were none. */
+  catchUp() {
+    const now = uptime();
+    if (now === this.#caughtUpAt) {
+      return false;
+    }
+    this.#caughtUpAt = now;
+    const hasRead = this.#reader?.readNow() ?? false;
+    if (this.#reader?.hasEnded) {
+      this.#onOutputEnd();
+    }
+    return hasRead;
+  }
+
+  /** Makes the agent exit. It releases the locks whose work has ended. */
   close() {
     this.#input?.destroy();
   }
 
-  /** Ends an agent that has no locks, and returns a promise of its exit. */
+  /** Ends an agent that has no locks, and returns a promise of its exit. Deferred releases finish in the background. */
   retire() {
     if (this.ended) {
       return Promise.resolve();
     }
     this.ended = true;
     this.#whyEnded = "the lock was released, and its dex-lock agent has exited; acquire the lock again";
+    if (this.#deferred.size > 0) {
+      return Promise.resolve();
+    }
     this.close();
     return this.#exit;
   }
@@ -256,17 +302,15 @@ class Agent {
   }
 
   /**
-   * Blocks until the agents have exited. The kernel would kill them if this is the first process of a container.
-   * @param {Set<Agent>} agents
+   * Blocks until the agents with locks or requests have finished. The kernel would kill them if a container ends.
+   * @param {Set<Agent>} withLocks
    */
-  static closeAndWait(agents) {
-    for (const one of agents) {
-      one.close();
-    }
-    const pids = [...agents].flatMap((one) => one.#pid ?? []);
-    const sleeper = new Int32Array(new SharedArrayBuffer(4));
-    for (let waited = 0; waited < EXIT_LIMIT && pids.some(isRunning); waited += EXIT_POLL) {
-      Atomics.wait(sleeper, 0, 0, EXIT_POLL);
+  static closeAndWait(withLocks) {
+    const agents = [...Agent.#all].filter((one) => withLocks.has(one) || one.#told.size + one.#deferred.size > 0);
+    agents.forEach((one) => one.close());
+    const isAtWork = (/** @type {Agent} */ one) => !one.#unsent && !one.#reader?.skipToEnd();
+    for (let waited = 0; waited < EXIT_LIMIT && agents.some(isAtWork); waited += EXIT_POLL) {
+      pause(EXIT_POLL);
     }
   }
 
@@ -287,44 +331,50 @@ class Agent {
     }
   }
 
-  /** @param {string} text */
-  #read(text) {
-    const lines = (this.#begun + text).split("\n");
-    this.#begun = lines.pop() ?? "";
-    for (const line of lines) {
-      let event;
-      try {
-        event = JSON.parse(line);
-      } catch {
-        this.#kill(`dex-lock agent printed a line that is not JSON: ${line.slice(0, 80)}`);
-        return;
-      }
-      this.#onEvent(event);
+  #onOutputEnd() {
+    this.close();
+    this.#end();
+  }
+
+  /** @param {string} line */
+  #onLine(line) {
+    let event;
+    try {
+      event = JSON.parse(line);
+    } catch {
+      this.#kill(`dex-lock agent printed a line that is not JSON: ${line.slice(0, 80)}`);
+      return;
     }
+    this.#onEvent(event);
   }
 
   /** @param {AgentEvent} event */
   #onEvent(event) {
     this.eventsReceived++;
     if (event.event === "hello") {
-      this.#pid = event.pid ?? this.process.pid;
+      this.#pid = event.pid;
+      this.process.unref();
       if (event.protocol !== PROTOCOL) {
         this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
       } else if (!isRecentEnough(event.version)) {
-        this.#refuse(`${this.process.spawnfile} has version ${event.version ?? "unknown"}, but this package needs 0.8.0 ` +
+        this.#refuse(`${this.process.spawnfile} has version ${event.version ?? "unknown"}, but this package needs 0.9.0 ` +
           "or later; upgrade that program as docs/upgrading.md describes");
       } else {
-        this.#input?.uncork();
+        this.#input?.write(this.#unsent?.join("") ?? "");
+        this.#unsent = undefined;
+        this.isInContainer = event.in_container;
         this.variables?.watch(event.variables ?? []);
       }
     } else if (event.event === "renewed") {
       for (const [lock, deadline] of event.deadlines) {
         this.#told.get(lock)?.({event: "renewed", deadline_ms: deadline});
       }
-    } else if (event.event === "overdue") {
-      this.#told.get(event.lock)?.(event);
+    } else if (this.#deferred.delete(event.id)) {
+      if (this.ended && this.#deferred.size === 0) {
+        this.close();
+      }
     } else {
-      this.#told.get(event.id ?? event.line)?.(event); // The refusal of an unparsable line has no ID.
+      this.#told.get(event.id ?? event.lock ?? event.line)?.(event); // The refusal of an unparsable line has no ID.
     }
   }
 

@@ -4,8 +4,8 @@
 const {USUAL_ANSWER_TIME, agent} = require("./agent.cjs");
 const {AlreadyDone, DexLockError} = require("./errors.cjs");
 const {inspect} = require("./inspection.cjs");
-const {runJob} = require("./jobs.cjs");
 const {ASYNC_DISPOSE, Lock} = require("./lock.cjs");
+const {callback} = require("./options.cjs");
 const {SharedAgent} = require("./pool.cjs");
 const {lastJob, observe, readValue} = require("./queries.cjs");
 const {listReservations, reserve, unreserve, unreserveAll} = require("./reservations.cjs");
@@ -55,6 +55,7 @@ class Client {
     if (typeof options === "function" || typeof work !== "function") {
       throw new TypeError("the last argument of withLock(name, [options,] work) must be a function");
     }
+    callback("the last argument of withLock()", work);
     /** @type {Lock} */
     let held;
     try {
@@ -67,12 +68,10 @@ class Client {
     }
     let result;
     try {
-      const isJob = options?.once != null || options?.recordOutcome;
-      const block = () => Lock.runBlock(held, work);
-      result = await (isJob ? runJob(block, () => held.done()) : block());
+      result = await Lock.runBlock(held, work);
       held.done();
     } catch (error) {
-      await held.release().catch(() => {}); // the first error says more
+      await Lock.releaseAfterError(held).catch(() => {}); // The first error says more.
       throw error;
     }
     await held.release();

@@ -61,4 +61,12 @@ function requireSameClock(asked, agentTime) {
   }
 }
 
-module.exports = {requireSameClock, uptime};
+/**
+ * Blocks the thread.
+ * @param {number} time in milliseconds
+ */
+function pause(time) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, time);
+}
+
+module.exports = {pause, requireSameClock, uptime};

@@ -1,6 +1,8 @@
 // The errors of the package, which dexlock.d.cts describes.
 "use strict";
 
+const {sharedByCopies} = require("./copies.cjs");
+
 class DexLockError extends Error {
   /**
    * @param {string} message
@@ -63,4 +65,10 @@ function checked(event) {
   return event;
 }
 
-module.exports = {AlreadyDone, Busy, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded, checked};
+const CLASSES = {AlreadyDone, Busy, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded};
+
+for (const [name, kind] of Object.entries(CLASSES)) {
+  Object.defineProperty(kind, "name", {value: name}); // A minifier renames classes.
+}
+
+module.exports = sharedByCopies("errors.1", {...CLASSES, checked});

@@ -1,25 +1,35 @@
-// Tells a normal exit from a crash, so that the locks can be released before the process is gone.
+// Distinguishes a normal exit from a crash, so that the locks can be released before the process is gone.
 "use strict";
+
+const {sharedByCopies} = require("./copies.cjs");
 
 /**
  * `isLast` is false if another exit listener may still work under a lock.
  * @typedef {(code: number, isLast: boolean) => void} OnExit
  */
 
-/** @type {OnExit | undefined} */
-let onNormalExit;
+/** @type {Set<OnExit>} */
+const handlers = new Set();
 let hasCrashed = false;
+let hasJustMoved = false;
+
+function isLast() {
+  return process.listeners("exit").at(-1) === exitListener;
+}
 
 /** @param {number} code */
 function exitListener(code) {
   if (!hasCrashed) {
-    onNormalExit?.(code, process.listeners("exit").at(-1) === exitListener);
+    handlers.forEach((handler) => handler(code, isLast()));
   }
 }
 
+// A listener that moves behind ours in response keeps that place. Otherwise, the two would take turns indefinitely.
 function moveLast() {
-  if (process.listeners("exit").at(-1) !== exitListener) {
+  if (!isLast()) {
+    hasJustMoved = true;
     process.off("exit", exitListener).on("exit", exitListener);
+    queueMicrotask(() => hasJustMoved = false);
   }
 }
 
@@ -28,14 +38,14 @@ function moveLast() {
  * @param {OnExit} handler
  */
 function whenExiting(handler) {
-  if (onNormalExit === undefined) {
+  if (handlers.size === 0) {
     process.on("exit", exitListener);
-    process.on("newListener", (event) => event === "exit" && queueMicrotask(moveLast));
+    process.on("newListener", (event) => event === "exit" && !hasJustMoved && queueMicrotask(moveLast));
     process.on("uncaughtExceptionMonitor", () => {
       hasCrashed = process.listenerCount("uncaughtException") === 0 && !process.hasUncaughtExceptionCaptureCallback();
     });
   }
-  onNormalExit = handler;
+  handlers.add(handler);
 }
 
-module.exports = {whenExiting};
+module.exports = sharedByCopies("exit.1", {whenExiting});

@@ -4,11 +4,13 @@
 const {clearTimeout, setImmediate, setTimeout} = require("node:timers");
 
 const {Agent, TIMER_MAX} = require("./agent.cjs");
+const {watchChildren} = require("./children.cjs");
+const {pause} = require("./clock.cjs");
 const {DexLockError, Lost, checked} = require("./errors.cjs");
 const {whenExiting} = require("./exit.cjs");
-const {finishExitingJobs} = require("./jobs.cjs");
 const {SharedHold} = require("./nesting.cjs");
 const {readOptions, warn} = require("./options.cjs");
+const {beforeSigterm} = require("./sigterm.cjs");
 
 /** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
 /** @typedef {import("./dexlock.d.cts").LockOptions} LockOptions */
@@ -47,8 +49,9 @@ class Lock {
   #job;
   #isJob;
   #jobDone = false;
+  #wasInterrupted = () => false; // If the work was interrupted, its children may still be running.
   #onWanted;
-  /** @type {SharedHold | undefined} */
+  /** @type {InstanceType<typeof SharedHold> | undefined} */
   #sharedHold;
   /** @type {(value?: unknown) => void} */
   #handOver = () => {};
@@ -115,7 +118,12 @@ class Lock {
     } finally {
       signal?.removeEventListener("abort", giveUp);
     }
+    const hasStoppedChild = watchChildren();
+    lock.#wasInterrupted = () => lock.signal.aborted || signal?.aborted || hasStoppedChild();
     Lock.#unreleased.add(lock);
+    if (lock.#agent.isInContainer) {
+      beforeSigterm(Lock.#holder);
+    }
     setImmediate(lock.#handOver); // This runs after the caller has received the lock.
     return lock;
   }
@@ -129,19 +137,32 @@ class Lock {
     return lock.#sharedHold ? lock.#sharedHold.around(() => work(lock)) : work(lock);
   }
 
-  /** @type {import("./exit.cjs").OnExit} */
+  /** @param {Lock} lock */
+  static releaseAfterError(lock) {
+    lock.#wasInterrupted = () => true;
+    return lock.release();
+  }
+
+  /**
+   * The agent decides what happens to the locks. Only the result of a job needs a release of its own.
+   * @type {import("./exit.cjs").OnExit}
+   */
   static #onExit = (code, isLast) => {
-    const unreleased = [...Lock.#unreleased].filter((lock) => !lock.#agent.ended);
-    if (code === 0) {
-      finishExitingJobs();
-    }
-    for (const lock of unreleased.filter((one) => one.#jobDone || (isLast && one.#job.recordsOutcome))) {
-      lock.#agent.notify(lock.#releaseRequest(code & 255 || 1));
+    for (const lock of Lock.#unreleased) {
+      if (lock.#jobDone || (isLast && lock.#job.recordsOutcome)) {
+        lock.#agent.notify({...lock.#releaseRequest(code & 255 || 1), unless_children: !lock.#jobDone});
+      }
     }
     Agent.announceExit();
     if (isLast) {
-      Agent.closeAndWait(new Set(unreleased.map((lock) => lock.#agent)));
+      Lock.#holder.finish();
     }
+  };
+
+  /** @type {import("./sigterm.cjs").Holder} */
+  static #holder = {
+    hasLocks: () => Lock.#unreleased.size > 0,
+    finish: () => Agent.closeAndWait(new Set([...Lock.#unreleased].map((lock) => lock.#agent))),
   };
 
   get signal() {
@@ -153,6 +174,10 @@ class Lock {
   }
 
   remaining() {
+    // Synchronous work keeps the event loop from reading renewals and losses.
+    while (!this.#isOver() && this.#agent.catchUp() && !this.#isOver() && this.#timeLeft() === 0) {
+      pause(BACKLOG_PAUSE);
+    }
     const left = this.#timeLeft();
     this.#seenExpired = left === 0;
     return left;
@@ -211,8 +236,12 @@ class Lock {
     });
   }
 
+  #isOver() {
+    return this.#released !== undefined || this.signal.aborted;
+  }
+
   #timeLeft() {
-    return this.#released || this.signal.aborted ? 0 : Math.max(0, this.#deadline - this.#agent.now());
+    return this.#isOver() ? 0 : Math.max(0, this.#deadline - this.#agent.now());
   }
 
   /**
@@ -279,7 +308,7 @@ class Lock {
 
   /** @param {boolean} isCatchingUp */
   #look(isCatchingUp) {
-    if (this.#released || this.signal.aborted) {
+    if (this.#isOver()) {
       return;
     }
     if (this.#timeLeft() > 0) {
@@ -309,7 +338,8 @@ class Lock {
     this.#sharedHold?.end();
     let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
-      await this.#agent.call(this.#releaseRequest(1));
+      const request = this.#releaseRequest(1);
+      await this.#agent.call(!this.#jobDone && this.#wasInterrupted() ? {...request, after_children: true} : request);
     } catch (error) {
       unconfirmed = error;
     }

@@ -1,8 +1,12 @@
 // Finds the shared locks that the calling code already holds. A nested request must not wait behind a writer that is
 // waiting for one of them, so the agent lets it pass the queue.
+//
+// This decides only the order of the queue. A nested request gets its own lease, and never shares that of the outer hold.
 "use strict";
 
 const {AsyncLocalStorage} = require("node:async_hooks");
+
+const {sharedByCopies} = require("./copies.cjs");
 
 /** @type {AsyncLocalStorage<SharedHold[]>} */
 const enclosingHolds = new AsyncLocalStorage();
@@ -56,4 +60,4 @@ class SharedHold {
   }
 }
 
-module.exports = {SharedHold};
+module.exports = sharedByCopies("nesting.1", {SharedHold});

@@ -34,17 +34,32 @@ function wholeTime(option, value) {
 }
 
 /**
- * Returns the callback, or undefined with a warning if it is not a function.
+ * Returns the callback, which may be absent. Calling a generator function would not run its body.
  * @template Callback
- * @param {string} option
+ * @param {string} what
  * @param {Callback} value
  */
-function callback(option, value) {
-  if (value != null && typeof value !== "function") {
-    warn(`the option '${option}' is ignored because it is not a function`);
-    return undefined;
+function callback(what, value) {
+  if (value != null && (typeof value !== "function" || /Generator/.test(Reflect.get(value, Symbol.toStringTag)))) {
+    throw new TypeError(`${what} must be a plain or async function`);
   }
   return value;
+}
+
+/**
+ * Checks that the options of a call are an object, and that their `signal` can work.
+ * @param {string} call
+ * @param {unknown} options
+ */
+function checkOptions(call, options) {
+  if (options === null || typeof options !== "object") {
+    throw new TypeError(`the options of ${call} must be an object` +
+      (typeof options === "function" ? "; to run a function under a lock, use withLock()" : ""));
+  }
+  const signal = Reflect.get(options, "signal");
+  if (signal != null && typeof signal.throwIfAborted !== "function") {
+    throw new TypeError("the option 'signal' must be an AbortSignal, such as controller.signal");
+  }
 }
 
 /**
@@ -60,17 +75,12 @@ function keyOrDefault(option, key) {
 }
 
 /**
- * The agent checks the limits of values, and which options exclude each other. It would ignore a misspelled option.
+ * The agent checks the limits of values, and which options exclude each other.
  * @param {string} name
  * @param {import("./dexlock.d.cts").LockOptions} [all]
  */
 function readOptions(name, all = {}) {
-  if (all === null || typeof all === "string") {
-    throw new TypeError("the options of a lock must be an object");
-  }
-  if (typeof all !== "object") {
-    warn("the options of a lock are ignored because they are not an object");
-  }
+  checkOptions("a lock", all);
   const {signal, onWaiting, onWanted, waitingMax, reservationKey, recordOutcome, ...options} = all;
   if (options.once != null && typeof options.once !== "string") {
     throw new TypeError("once must be a string"); // JSON would turn a date into one.
@@ -92,7 +102,8 @@ function readOptions(name, all = {}) {
       throw new DexLockError(`unknown lock option '${key}'; see dexlock.d.cts`, "bad_argument");
     } else if (typeof value === "function" || (typeof value === "number" && !Number.isFinite(value))) {
       if (key !== "waitingMax" || value !== Infinity) {
-        warn(`the option '${key}' is ignored because it is ${typeof value === "function" ? "a function" : value}`);
+        throw new DexLockError( // JSON would drop the value.
+          `the option '${key}' cannot be ${typeof value === "function" ? "a function" : value}; see dexlock.d.cts`, "bad_argument");
       }
     } else {
       request[key === "waitingMax" ? "waiting_max" : key] = value;
@@ -107,4 +118,4 @@ function readOptions(name, all = {}) {
   };
 }
 
-module.exports = {callback, keyOrDefault, readOptions, warn, wholeTime};
+module.exports = {callback, checkOptions, keyOrDefault, readOptions, warn, wholeTime};

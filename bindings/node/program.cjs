@@ -9,6 +9,7 @@ const fs = require("node:fs");
 const os = require("node:os");
 const {dirname, join, resolve} = require("node:path");
 
+const {PLATFORM, findBundled} = require("./bundled.cjs");
 const {DexLockError} = require("./errors.cjs");
 
 const PROTOCOL = 1;
@@ -17,9 +18,15 @@ const COMMAND_NOT_FOUND = 127;
 const CONFIGURATION_FILES = ["lock_servers", "remote_path", "sshopt", "options"];
 const LAUNCHER_START = "#!/bin/sh\n# dex-lock launcher";
 const USUAL_PROGRAM = "/usr/local/bin/dex-lock"; // cron leaves this directory out of PATH.
-const PLATFORM = `${os.type()}-${os.machine()}`;
-// A bundler that produces an ES module leaves __dirname undefined.
-const BUNDLED = typeof __dirname === "string" ? join(__dirname, "bundled", PLATFORM, "dex-lock") : "";
+const STARTS_MAX = 5;
+
+/**
+ * The agent ignores the signals that are sent to a whole service, but one of them can kill it while it starts.
+ * @param {string | null} signal
+ */
+function isServiceSignal(signal) {
+  return /^SIG(HUP|INT|QUIT|TERM|USR1|USR2|ALRM)$/.test(signal ?? "");
+}
 
 /** @param {unknown} error */
 function codeOf(error) {
@@ -31,7 +38,8 @@ function codeOf(error) {
  * @returns {{path: string, env: NodeJS.ProcessEnv}}
  */
 function chooseProgram(env) {
-  if (env.DEXLOCK_PROGRAM || !fs.existsSync(BUNDLED)) {
+  const bundled = env.DEXLOCK_PROGRAM ? undefined : findBundled();
+  if (bundled === undefined) {
     return {path: env.DEXLOCK_PROGRAM || "dex-lock", env};
   }
   const passedOver = [];
@@ -55,10 +63,10 @@ function chooseProgram(env) {
   for (const path of [...passedOver, USUAL_PROGRAM].filter((one) => fs.existsSync(one))) {
     const directory = join(dirname(dirname(fs.realpathSync(path))), "conf");
     if (CONFIGURATION_FILES.some((name) => mayExist(join(directory, name)))) {
-      requireExplicitServers(`${path} has its own configuration, which ${BUNDLED} would not read`, directory, env);
+      requireExplicitServers(`${path} has its own configuration, which ${bundled} would not read`, directory, env);
     }
   }
-  return {path: BUNDLED, env: environmentWithHome(env)};
+  return {path: bundled, env: environmentWithHome(env)};
 }
 
 /**
@@ -76,8 +84,8 @@ function cannotRun(path, error, env = {}) {
   } else if (path === "dex-lock" && code === "ENOENT") {
     advice = `; it is not on PATH, and this package includes no program for ${PLATFORM}. To install it, run ` +
       "`npm install FILE` with the npm package for this machine from a dex-lock release, or run " +
-      "`./quickstart && sudo cmake --install build/quickstart` in the dex-lock sources. If it is already " +
-      "installed, set DEXLOCK_PROGRAM to its path";
+      "`./quickstart && sudo cmake --install build/quickstart` in the dex-lock sources. A bundled " +
+      "application needs node_modules/dexlock next to it. If the program is elsewhere, set DEXLOCK_PROGRAM to its path";
   }
   return `cannot run ${path}: ${code}${advice}`;
 }
@@ -115,9 +123,10 @@ function startOf(path) {
  * Returns whether the program's agent uses our protocol, or null for a pyenv-style shim without a program.
  * @param {string} path
  * @param {NodeJS.ProcessEnv} env
+ * @returns {boolean | null}
  */
-function probe(path, env) {
-  const {error, status, stdout} = spawnSync(path, ["agent"], {
+function probe(path, env, attempt = 1) {
+  const {error, signal, status, stdout} = spawnSync(path, ["agent"], {
     stdio: ["ignore", "pipe", "ignore"],
     env: {...env, DEXLOCK_CONF: ""}, // With an empty DEXLOCK_CONF, the agent contacts no server.
     encoding: "utf8",
@@ -128,6 +137,9 @@ function probe(path, env) {
     throw new DexLockError(codeOf(error) !== "ETIMEDOUT" ? cannotRun(path, error) :
       `${path} agent did not exit within ${PROBE_LIMIT / 1000} s of a test run; repair that program, or set ` +
       "DEXLOCK_PROGRAM to another one");
+  }
+  if (isServiceSignal(signal) && attempt < STARTS_MAX) {
+    return probe(path, env, attempt + 1);
   }
   try {
     const hello = JSON.parse(stdout.split("\n")[0]);
@@ -174,4 +186,4 @@ function environmentWithHome(env) {
   }
 }
 
-module.exports = {PROTOCOL, cannotRun, chooseProgram};
+module.exports = {PROTOCOL, STARTS_MAX, cannotRun, chooseProgram, isServiceSignal};

@@ -1,7 +1,8 @@
 // Reads the value, the last job or the leader of a lock without acquiring it.
 "use strict";
 
-const {checked} = require("./errors.cjs");
+const {DexLockError, checked} = require("./errors.cjs");
+const {checkOptions} = require("./options.cjs");
 
 /** @typedef {import("./agent.cjs").UseAgent} UseAgent */
 
@@ -49,7 +50,13 @@ async function lastJob(useAgent, name) {
  * @param {string} name
  * @param {{signal?: AbortSignal}} [options]
  */
-async function* observe(useAgent, name, {signal} = {}) {
+async function* observe(useAgent, name, options = {}) {
+  checkOptions("observe()", options);
+  const {signal, ...unknown} = options;
+  const [misspelled] = Object.keys(unknown);
+  if (misspelled !== undefined) {
+    throw new DexLockError(`unknown option '${misspelled}'; observe() accepts only 'signal'`, "bad_argument");
+  }
   signal?.throwIfAborted();
   const use = useAgent();
   /** @type {import("./agent.cjs").AgentEvent[]} */

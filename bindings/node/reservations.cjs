@@ -3,7 +3,7 @@
 
 const {USUAL_ANSWER_TIME} = require("./agent.cjs");
 const {DexLockError, OutcomeUnknown, checked} = require("./errors.cjs");
-const {callback, keyOrDefault, wholeTime} = require("./options.cjs");
+const {callback, checkOptions, keyOrDefault, wholeTime} = require("./options.cjs");
 const {query} = require("./queries.cjs");
 
 /** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
@@ -111,9 +111,7 @@ function change(useAgent, request, expected, options = {}) {
  * @param {ReserveOptions} [options]
  */
 async function reserve(useAgent, name, options = {}) {
-  if (options === null || typeof options !== "object") {
-    throw new TypeError("the options of a reservation must be an object, such as {key: 'pipeline-42'}");
-  }
+  checkOptions("a reservation", options);
   const {key, duration, note, wait, shared, permits, of, any, signal, onWaiting, ...unknown} = options;
   const [misspelled] = Object.keys(unknown);
   if (misspelled !== undefined) {
