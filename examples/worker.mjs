@@ -1,22 +1,55 @@
-// Processes rows on one host at a time, and checks before each row that the lock is still held.
+// A worker that runs on several hosts, of which one leads at a time. The leader writes a report every second, and the
+// database rejects the writes of a former leader.
 //
-// Install the dexlock package, then run:
+// Install the packages dexlock and pg, and create these tables:
+//
+//   create table fence (lock text primary key, token bigint not null);
+//   create table reports (body text not null);
+//
+// Then run this on each host:
 //
 //   DATABASE_URL=postgresql://app@db/app node worker.mjs
 
-import * as dexlock from "dexlock";
+import {hostname} from "node:os";
+import {setTimeout as sleep} from "node:timers/promises";
+import {Client, Lost} from "dexlock";
+import pg from "pg";
 
-/** Stands in for a write that takes up to a second. Real storage should reject outdated tokens. */
-async function store(row, token, signal) {
-  signal.throwIfAborted();
-  console.log(row, "with token", token);
+const pool = new pg.Pool({connectionString: process.env.DATABASE_URL, connectionTimeoutMillis: 2_000, query_timeout: 2_000});
+pool.on("error", (error) => console.error(error.message));
+
+async function addReport(pool, lock, body) {
+  const {rowCount} = await pool.query(`
+    with newest as (
+      insert into fence values ($1, $2)
+      on conflict (lock) do update set token = excluded.token where fence.token <= excluded.token
+      returning token)
+    insert into reports (body) select $3 from newest`, [lock.name, lock.token, body]);
+  if (rowCount === 0) throw new Lost(`the database has seen a newer holder of ${lock.name}`);
 }
 
-const locks = new dexlock.Client({servers: process.env.DATABASE_URL});
-
-await locks.withLock("worker", {wait: 600_000, timeout: 30_000, stopTimeout: 5_000}, async (lock) => {
-  for (const number of [1, 2, 3]) {
-    lock.check(2_000);
-    await store(`row ${number}`, lock.token, lock.signal);
+async function lead(lock, signal) {
+  for (;;) {
+    await addReport(pool, lock, `written with token ${lock.token}`);
+    await sleep(1_000, undefined, {signal});
   }
-});
+}
+
+const locks = new Client({servers: process.env.DATABASE_URL});
+const shutdown = new AbortController();
+process.once("SIGTERM", () => shutdown.abort());
+
+while (!shutdown.signal.aborted) {
+  try {
+    await locks.withLock("leader", {stopTimeout: 5_000, signal: shutdown.signal}, async (lock) => {
+      await lock.storeValue(hostname());
+      await lead(lock, AbortSignal.any([lock.signal, shutdown.signal]));
+    });
+  } catch (error) {
+    if (shutdown.signal.aborted) break;
+    if (["bad_argument", "bad_config", "not_permitted"].includes(error.code)) throw error;
+    console.error(`campaigning again: ${error.message}`);
+    await sleep(1_000);
+  }
+}
+await pool.end();

@@ -132,6 +132,10 @@ class Agent {
     this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
     this.#output?.on("close", () => this.#unsent || this.#onOutputEnd());
     this.#reader = this.#output && new AgentOutput(this.#output, (line) => this.#onLine(line));
+    if (this.#told.size === 0) {
+      child.unref();
+      this.#output?.unref();
+    }
     return child;
   }
 

@@ -25,7 +25,7 @@ function findBundled() {
     places.push(path.join(__dirname, "bundled"));
   }
   const script = process.argv[1];
-  const starts = [...places.map(path.dirname)];
+  const starts = places.map(path.dirname);
   if (path.isAbsolute(script ?? "") && fs.existsSync(script)) {
     starts.push(fs.realpathSync(script));
   }

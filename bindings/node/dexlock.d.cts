@@ -134,7 +134,7 @@ export interface Lock extends AsyncDisposable {
   readonly tokens: Readonly<Record<string, number>>;
   /** With `fences`: the latest holder that did not release the lock and has not been fenced yet. */
   readonly previous: Predecessor | null;
-  /** Fires when the lock is lost, but not when it is released. The reason is a `Lost` error. */
+  /** Fires when the lock is lost, but not when it is released. Pass it to your work. The reason is a `Lost` error. */
   readonly signal: AbortSignal;
   /** With `replace`, `replaceable` or `onWanted`: the latest request for the lock since it was acquired. */
   readonly wanted: Wanted | null;
@@ -147,6 +147,7 @@ export interface Lock extends AsyncDisposable {
   /**
    * Releases the lock. Stop the work first. Rejects with `Lost` if the lock was lost while it was held.
    * After done(), any other error means that the job may not have been recorded as done.
+   * If the work was canceled, the lock stays held in the background until the work's child processes have ended.
    */
   release(): Promise<void>;
   /** Records that the previous holder (`previous`) has been stopped. */
@@ -155,7 +156,7 @@ export interface Lock extends AsyncDisposable {
   storeValue(value: string): Promise<void>;
   /**
    * Makes the release record the `once` job as done, and with `recordOutcome` a success.
-   * Call this at the end of an `await using` block.
+   * Call this at the end of an `await using` block, or before a finished job calls process.exit().
    */
   done(): void;
   /** Sets the reply that is shown to clients that ask for the lock. */
@@ -167,7 +168,8 @@ export function lock(name: string, options?: LockOptions): Promise<Lock>;
 
 /**
  * Runs `work` while holding the lock and returns its result. Rejects with `Lost` if the lock was lost meanwhile.
- * With `once`, the job is recorded as done when `work` succeeds. If the job is already done, `work` is not called
+ * If `work` throws, the lock stays held in the background until the child processes that started meanwhile have ended.
+ * With `once`, the job is recorded as done when `work` returns. If the job is already done, `work` is not called
  * and the result is `undefined`.
  */
 export function withLock<Result>(name: string, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
@@ -300,6 +302,7 @@ export interface Leader {
 /**
  * Yields the current leader, then each new one, until `signal` is aborted.
  * Yields `null` if there is no leader or the leader has not stored a value yet.
+ * Throws an error that waiting cannot cure, such as a wrong password or group.
  */
 export function observe(name: string, options?: {signal?: AbortSignal}): AsyncGenerator<Leader | null, never, void>;
 

@@ -151,13 +151,14 @@ test("the death of an agent affects one client, which starts another", async (t)
   });
 });
 
-test("an exit finishes the jobs of every client", async (t) => {
+test("an exit releases the locks of every client, and records the jobs that have called done()", async (t) => {
   const all = [newLocal(), onServers()];
   await once(startNode(`
     const [one, other] = ${JSON.stringify(all)}.map((options) => new dexlock.Client(options));
     const options = {timeout: 3_600_000, stopTimeout: 5000};
     await Promise.all([one.lock("plain", options), other.lock("plain", options)]);
-    await one.withLock("e", {once: "k"}, () => other.withLock("e", {once: "k"}, () => process.exit(0)));
+    for (const client of [one, other]) (await client.lock("e", {once: "k"})).done();
+    process.exit(0);
   `), "exit");
   for (const client of all.map((options) => open(t, options))) {
     await client.withLock("plain", {wait: 120_000}, () => {});
@@ -207,6 +208,29 @@ test("a client checks its own group and no other", async (t) => {
   assert.throws(() => new Client({servers, group: undefined}), {code: "bad_config"});
 });
 
+test("every call reports a wrong group", async (t) => {
+  const servers = `dir:${newDirectory()}/store`;
+  await open(t, servers).withLock("x", () => {});
+  const client = open(t, {servers, group: "other"});
+  for (const call of ["lock", "inspect", "readValue", "lastJob", "listReservations", "unreserveAll"]) {
+    await assert.rejects(client[call]("x"), {code: "bad_config"}, call);
+  }
+  await assert.rejects(client.reserve("x", {key: "k"}), {code: "bad_config"});
+  await assert.rejects(client.unreserve("x", "k"), {code: "bad_config"});
+  await assert.rejects(client.observe("x").next(), {code: "bad_config"});
+});
+
+test("an agent is started again if a signal for the whole service kills it during its start", async (t) => {
+  const program = join(newDirectory(), "dex-lock");
+  writeFileSync(program, `#!/bin/sh
+    mkdir "$0.started" 2>/dev/null && kill -USR2 $$
+    exec dex-lock "$@"
+  `, {mode: 0o755});
+  await open(t, {...onServers(), env: {DEXLOCK_PROGRAM: program}}).withLock("restarted", () => {});
+  writeFileSync(program, "#!/bin/sh\nkill -TERM $$");
+  await assert.rejects(open(t, {...newLocal(), env: {DEXLOCK_PROGRAM: program}}).lock("x"), /agent has exited/);
+});
+
 test("inspect() shows holders, reservations and a free lock", async (t) => {
   const client = open(t, `dir:${newDirectory()}/store`);
   const free = {holders: [], waiters: [], waiterCount: 0, reservations: [], closed: null};
@@ -231,15 +255,15 @@ test("a schema needs PostgreSQL, and is not inherited", async (t) => {
   assert.throws(() => new Client({servers, lockSchema: undefined}), {code: "bad_config"});
 });
 
-test("an agent before 0.8.0 is refused, and receives no request", async (t) => {
+test("an agent before 0.9.0 is refused, and receives no request", async (t) => {
   const old = join(newDirectory(), "dex-lock");
   writeFileSync(old, `#!/bin/bash
     read -rt 0.2 && touch "$0.asked"
-    echo '{"event":"hello","protocol":1,"version":"0.7.12"}'
+    echo '{"event":"hello","protocol":1,"version":"0.8.12"}'
     read -r && touch "$0.asked"
   `, {mode: 0o755});
   const client = open(t, {...onServers(), env: {DEXLOCK_PROGRAM: old}});
-  const refusal = {code: "bad_config", message: /dex-lock has version 0.7.12, .* 0.8.0 or later; upgrade/};
+  const refusal = {code: "bad_config", message: /dex-lock has version 0.8.12, .* 0.9.0 or later; upgrade/};
   await assert.rejects(client.lock("x"), refusal);
   await assert.rejects(client.unreserve("x", "p1"), refusal);
   const program = startNode(`await dexlock.lock("x").catch(({code}) => console.log(code));`, {DEXLOCK_PROGRAM: old});
@@ -248,7 +272,7 @@ test("an agent before 0.8.0 is refused, and receives no request", async (t) => {
 });
 
 test("later agents are accepted", async (t) => {
-  for (const version of ["0.8.0", "0.10.0", "1.0.0"]) {
+  for (const version of ["0.9.0", "0.10.0", "1.0.0"]) {
     const program = join(newDirectory(), "dex-lock");
     writeFileSync(program, `#!/bin/sh
       echo '{"event":"hello","protocol":1,"version":"${version}"}'

@@ -7,12 +7,13 @@ import {readFileSync} from "node:fs";
 import {test} from "node:test";
 
 import * as dexlock from "../dexlock.js";
-import {eventually, isFree, signalAgent, signalServers, startNode, usePlace} from "./place.js";
+import {TOOLS, eventually, isFree, signalAgent, signalServers, start, startNode, usePlace} from "./place.js";
 
 usePlace();
 
 const PACKAGE = JSON.stringify(new URL("../dexlock.js", import.meta.url).href);
 const AGENT = JSON.stringify(new URL("../agent.cjs", import.meta.url).href);
+const SIGNAL_EXIT = JSON.stringify(`${TOOLS}/signal-exit/dist/mjs/index.js`);
 const HAS_NAMESPACES = spawnSync("unshare", ["-pf", "--mount-proc", "true"]).status === 0;
 
 function hasExited(pid) {
@@ -55,13 +56,14 @@ async function isFreeAfter(name, options, work, end) {
   return free;
 }
 
-test("a crash leaves the lease to expire if work may be running", async () => {
+test("a crash or an exit leaves the lease to expire if work may be running", async () => {
   const child = 'spawn("sleep", ["600"])';
   const kill = 'process.kill(process.pid, "SIGKILL")';
   assert.equal(await isFreeAfter("child", "", child, kill), false);
   assert.equal(await isFreeAfter("thrown", "", child, "setImmediate(() => { throw new Error(); })"), false);
   assert.equal(await isFreeAfter("stop", "stopTimeout: 5000", "", kill), false);
-  assert.equal(await isFreeAfter("normal", "stopTimeout: 5000", child, "process.exit(3)"), true);
+  assert.equal(await isFreeAfter("normal", "stopTimeout: 5000", child, "process.exit(3)"), false);
+  assert.equal(await isFreeAfter("alone", "stopTimeout: 5000", "", "process.exit(3)"), true);
 });
 
 test("the first process of a container releases its locks after its last work", {skip: !HAS_NAMESPACES}, async () => {
@@ -85,25 +87,74 @@ test("a hidden /proc/uptime is named, with the setting that hides it", {skip: !H
 
 test("a job that blocks the event loop for longer than its timeout is recorded", async () => {
   const options = {once: "k", timeout: 5000};
-  const [recorded, stoppedEarly] = await Promise.all([dexlock.lock("j", options), dexlock.lock("early", options)]);
-  execFileSync("sleep", ["5.5"]);
-  recorded.done();
-  assert.equal(stoppedEarly.held, false);
-  stoppedEarly.done();
-  await Promise.all([recorded.release(), assert.rejects(stoppedEarly.release(), dexlock.Lost)]);
+  await dexlock.withLock("j", options, () => execFileSync("sleep", ["5.5"]));
   await assert.rejects(dexlock.lock("j", options), dexlock.AlreadyDone);
-  assert.equal(await dexlock.withLock("early", options, () => "runs again"), "runs again");
 });
 
-test("a successful exit finishes a job unless a signal handler calls it", async () => {
-  const onSignal = 'process.on("SIGTERM", () => process.exit(0));';
-  const interrupt = "process.kill(process.pid); await new Promise(() => {});";
-  const job = (work) => `await dexlock.withLock("e", {once: "k"}, async () => { console.log("ran"); await 0; ${work} });`;
-  assert.equal(outputOf([], onSignal + job(interrupt)), "ran");
-  assert.equal(outputOf([], job(onSignal + interrupt)), "ran");
+test("a job that has seen its lease expire is not recorded", async () => {
+  await assert.rejects(dexlock.withLock("early", {once: "k", timeout: 2000}, (lock) => {
+    signalAgent("SIGSTOP");
+    while (lock.held) {
+      execFileSync("sleep", ["0.2"]);
+    }
+    signalAgent("SIGCONT");
+  }), dexlock.Lost);
+  assert.equal(await dexlock.withLock("early", {once: "k"}, () => "runs again"), "runs again");
+});
+
+test("an exit does not finish a job", async () => {
+  const job = (work) => `await dexlock.withLock("e", {once: "k", recordOutcome: true}, (lock) => { console.log("ran"); ${work} });`;
   assert.equal(outputOf([], job("process.exit(0);")), "ran");
+  await eventually(async () => (await dexlock.lastJob("e"))?.exitStatus === 1);
+  assert.equal(outputOf([], job("lock.done(); process.exit(0);")), "ran");
   assert.equal(outputOf([], job("")), "");
 });
+
+test("interrupted work keeps its lock until its child has ended", async () => {
+  const options = {timeout: 3_600_000};
+  const client = new dexlock.Client({configDir: process.env.DEXLOCK_CONF});
+  let child;
+  const startChild = () => {
+    child = start("sh", ["-c", "trap '' TERM; echo; read -r _"], {detached: false});
+    return once(child.stdout, "data");
+  };
+  for (const interrupt of [
+    () => assert.rejects(dexlock.withLock("i", options, async () => {
+      await startChild();
+      throw new Error("too slow");
+    }), /too slow/),
+    async () => {
+      const lock = await client.lock("i", options);
+      await startChild();
+      child.kill();
+      await lock.release();
+      await client.close();
+    },
+  ]) {
+    await interrupt();
+    assert.equal(await isFree("i"), false);
+    child.stdin.end();
+    await eventually(() => isFree("i"));
+  }
+});
+
+// Each program prints how its own listeners have reacted.
+for (const [what, listen, output, status] of [
+  ["no listener", "", undefined, 143],
+  ["signal-exit", `(await import(${SIGNAL_EXIT})).onExit((_, signal) => console.log(signal));`, "SIGTERM", 143],
+  ["its own listener", `process.once("SIGTERM", () => setImmediate(() => { console.log(lock.held); process.exit(7); }));`, "true", 7],
+  ["a listener that repeats the signal", `process.once("SIGTERM", () => lock.release().then(() => process.kill(process.pid)));`, undefined, 143],
+]) {
+  test(`SIGTERM frees the lock of a container with an init and ${what}`, {skip: !HAS_NAMESPACES}, async () => {
+    const container = startNode(`
+      const lock = await dexlock.lock("init", {timeout: 3_600_000, wait: 0});
+      ${listen}
+      process.kill(1, "SIGTERM");
+    `, {}, ["unshare", "-pf", "--mount-proc", "tini", "--"]);
+    assert.deepEqual(await Promise.all([container.said(), once(container, "exit")]), [output, [status, null]]);
+    assert.ok(await isFree("init"));
+  });
+}
 
 test("a program without free descriptors keeps its lock, and can take another", () => {
   assert.equal(outputOf(["prlimit", "--nofile=100"], `
@@ -148,12 +199,16 @@ test("worker threads leave no zombies in the first process of a container", {ski
   assert.equal(zombiesAfterWorkers(["unshare", "-pf", "--mount-proc"], ""), "0");
 });
 
-test("a harmless mistake in the options is a warning", async () => {
-  for (const options of [{wait: -1}, {onWaiting: "log"}, {of: NaN}]) {
-    const warned = once(process, "warning");
-    await dexlock.withLock("o", options, () => {});
-    assert.match((await warned)[0].message, new RegExp(Object.keys(options)[0]));
+test("a callback or an option that cannot work is an error", async () => {
+  for (const options of [{onWaiting: "log"}, {*onWanted() {}}, {signal: new AbortController()}, () => {}, 5000]) {
+    await assert.rejects(dexlock.lock("o", options), TypeError);
   }
+  await assert.rejects(dexlock.withLock("o", async function* () {}), TypeError);
+  await assert.rejects(dexlock.lock("o", {of: NaN}), {code: "bad_argument", message: /'of'/});
+  await assert.rejects(dexlock.observe("o", {wait: 0}).next(), {code: "bad_argument", message: /'wait'/});
+  const warned = once(process, "warning");
+  await dexlock.withLock("o", {wait: -1}, () => {});
+  assert.match((await warned)[0].message, /'wait' is negative/);
   await assert.rejects(dexlock.withLock("o", {}), TypeError);
   await dexlock.withLock("o", {wait: Number.MAX_VALUE}, () => {});
 });

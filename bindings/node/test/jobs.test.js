@@ -93,7 +93,7 @@ test("a holder hears who wants the lock, and answers", async () => {
 
 test("who is asked as soon as it has the lock can answer, and an answer that comes too late does no harm", async () => {
   writeFileSync(join(process.env.HOME, "dex-lock"), `#!/bin/sh
-    echo '{"event":"hello","protocol":1,"version":"0.8.0"}'
+    echo '{"event":"hello","protocol":1,"version":"0.9.0"}'
     read -r line
     echo '{"event":"held","id":1,"token":1,"tokens":{"x":1},"deadline_ms":9007199254740991,"previous":null}'
     echo '{"event":"wanted","id":1,"who":"ann","message":"","replace":false}'

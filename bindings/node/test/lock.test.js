@@ -120,11 +120,22 @@ test("is renewed, also while the program is busy", async () => {
     }
     assert.throws(() => lock.check(6000), {name: "Lost", message: /^the lease on the lock \S+ has only \d+ ms left/});
     const busyUntil = performance.now() + 7000;
-    while (performance.now() < busyUntil); // nothing is heard of renewals
-    assert.equal(lock.remaining(), 0);
-    await eventually(() => lock.held);
+    while (performance.now() < busyUntil) {
+      lock.check();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+    }
     assert.equal(lock.signal.aborted, false);
   });
+});
+
+test("synchronous work notices a loss", async () => {
+  await assert.rejects(dexlock.withLock("sync", {timeout: 3_600_000}, (lock) => {
+    signalAgent("SIGKILL");
+    for (const end = performance.now() + 120_000; lock.held;) {
+      assert.ok(performance.now() < end);
+    }
+    assert.ok(lock.signal.aborted);
+  }), dexlock.Lost);
 });
 
 test("a loss is told in every way", async () => {

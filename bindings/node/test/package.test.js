@@ -1,26 +1,25 @@
-// The package as npm installs it: CommonJS, ES modules, Jest, TypeScript and the README's recipe.
+// The package as npm installs it: CommonJS, ES modules, Jest, TypeScript, bundlers and the results of the README's recipes.
 
 import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
-import {mkdirSync, readFileSync, writeFileSync} from "node:fs";
+import {mkdirSync, readFileSync, rmSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {test} from "node:test";
 import {fileURLToPath} from "node:url";
 
-import {usePlace} from "./place.js";
+import {TOOLS, installRelease, recipe, usePlace} from "./place.js";
 
 usePlace();
 
 const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
-const TOOLS = join(PACKAGE, "../../build/node-tools/node_modules");
 
 const project = () => join(process.env.HOME, "project");
 
-function run(program, words, files = {}) {
+function run(program, words, files = {}, variables = {}) {
   for (const [name, text] of Object.entries(files)) {
     writeFileSync(join(project(), name), text);
   }
-  const env = {...process.env, NODE_TEST_CONTEXT: undefined, DATABASE_URL: `dir:${project()}/locks`};
+  const env = {...process.env, NODE_TEST_CONTEXT: undefined, DATABASE_URL: `dir:${project()}/locks`, ...variables};
   return execFileSync(program, words, {cwd: project(), encoding: "utf8", env, timeout: 120_000, stdio: "pipe"}).trim();
 }
 
@@ -88,10 +87,34 @@ test("TypeScript compiles and runs a program with each module system", () => {
   }
 });
 
-function recipe(heading) {
-  const readme = readFileSync(join(PACKAGE, "README.md"), "utf8");
-  return /```js\n(.*?)```/s.exec(readme.slice(readme.indexOf(`### ${heading}\n`)))[1];
-}
+test("several copies share their errors and their exit", () => {
+  installRelease(project(), "copy");
+  assert.equal(run(process.execPath, ["copies.cjs"], {"copies.cjs": `
+    const [one, other] = [require("dexlock"), require("copy")];
+    const last = () => {};
+    const moveLast = () => process.listeners("exit").at(-1) === last || process.off("exit", last).on("exit", last);
+    (async () => {
+      await one.lock("one", {timeout: 3_600_000, stopTimeout: 5000});
+      await other.lock("other", {timeout: 3_600_000, stopTimeout: 5000});
+      console.log(await other.lock("one", {wait: 0}).catch((error) => error instanceof one.Busy), process.listenerCount("exit"));
+      process.on("newListener", () => queueMicrotask(moveLast)).on("exit", last); // Version 0.8.0 does this.
+      setImmediate(() => process.exit());
+    })();
+  `}), `true ${1 + Number(run(process.execPath, ["-p", 'process.listenerCount("exit")']))}`);
+  run("dex-lock", ["run", "--wait", "100", "one", "--", "dex-lock", "run", "--wait", "100", "other", "true"]);
+});
+
+test("a minified bundle finds the package's program, and keeps the names of errors", () => {
+  rmSync(join(project(), "node_modules/dexlock"), {recursive: true});
+  installRelease(project());
+  for (const [format, bundle] of [["cjs", "dist/app.cjs"], ["esm", "dist/app.mjs"]]) {
+    run("esbuild", ["app.mjs", "--bundle", "--minify", "--platform=node", `--format=${format}`, `--outfile=${bundle}`], {"app.mjs": `
+      import {lock, withLock} from "dexlock";
+      withLock("x", () => lock("x", {wait: 0})).catch((error) => console.log(error.name, "require" in globalThis));
+    `});
+    assert.equal(run(process.execPath, [bundle], {}, {PATH: "/nowhere"}), "Busy false");
+  }
+});
 
 test("the fixture gives each test its own locks", () => {
   const fixture = recipe("A test fixture");

@@ -1,8 +1,8 @@
 /** A place of its own for each file of tests: three real lock servers, and no trace of this user's locks. */
 
-import {execFile, spawn} from "node:child_process";
-import {existsSync, mkdtempSync, rmSync, writeFileSync} from "node:fs";
-import {tmpdir} from "node:os";
+import {execFile, execFileSync, spawn} from "node:child_process";
+import {cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync} from "node:fs";
+import {machine, tmpdir} from "node:os";
 import {join} from "node:path";
 import {createInterface} from "node:readline";
 import {after, before} from "node:test";
@@ -14,6 +14,9 @@ import {agent} from "../agent.cjs";
 const PATIENCE = 120_000; // ms; what takes milliseconds has failed by then on any machine
 const PACKAGE = new URL("../dexlock.js", import.meta.url);
 const SERVER = fileURLToPath(new URL("../../../tests/servers/native", import.meta.url));
+
+export const TOP = fileURLToPath(new URL("../../..", import.meta.url));
+export const TOOLS = join(TOP, "build/node-tools/node_modules");
 
 const started = [];
 const servers = [];
@@ -69,13 +72,34 @@ export function start(program, words, options) {
 }
 
 /** Runs a module beside the test. What it prints is read with said(). */
-export function startNode(module, environment = {}) {
-  const program = start(process.execPath,
-    ["--input-type=module", "-e", `import * as dexlock from ${JSON.stringify(PACKAGE.href)};\n${module}`],
-    {stdio: ["ignore", "pipe", "inherit"], env: {...process.env, ...environment}});
+export function startNode(module, environment = {}, wrapper = []) {
+  const [command, ...words] = [...wrapper, process.execPath, "--input-type=module", "-e",
+    `import * as dexlock from ${JSON.stringify(PACKAGE.href)};\n${module}`];
+  const program = start(command, words, {stdio: ["ignore", "pipe", "inherit"], env: {...process.env, ...environment}});
   const lines = createInterface({input: program.stdout})[Symbol.asyncIterator]();
   program.said = async () => (await lines.next()).value;
   return program;
+}
+
+/** Copies the package into the project, and adds the program as a release does. */
+export function installRelease(project, name = "dexlock") {
+  const target = join(project, "node_modules", name);
+  cpSync(join(TOP, "bindings/node"), target, {recursive: true, filter: (path) => !path.endsWith("/node/test")});
+  const program = execFileSync("sh", ["-c", "command -v dex-lock"], {encoding: "utf8"}).trim();
+  const bundled = join(target, "bundled", `Linux-${machine()}`);
+  mkdirSync(bundled, {recursive: true});
+  // The program of a build finds its libraries only in its own place.
+  writeFileSync(join(bundled, "dex-lock"), `#!/bin/sh\nexec '${program}' "$@"\n`, {mode: 0o755});
+}
+
+/** Returns the JavaScript blocks of a page, each with the heading above it. */
+export function recipesOf(page) {
+  const sections = readFileSync(join(TOP, page), "utf8").split(/^#+ /m);
+  return sections.flatMap((text) => [...text.matchAll(/```js\n(.*?)```/gs)].map(([, code]) => [text.split("\n")[0], code]));
+}
+
+export function recipe(heading) {
+  return new Map(recipesOf("bindings/node/README.md")).get(heading);
 }
 
 export function hasEnded(process) {

@@ -2,12 +2,11 @@
 
 import assert from "node:assert/strict";
 import {once} from "node:events";
-import {copyFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync} from "node:fs";
+import {existsSync, mkdirSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {test} from "node:test";
-import {fileURLToPath} from "node:url";
 
-import {eventually, isFree, start, startNode, usePlace} from "./place.js";
+import {eventually, isFree, startNode, usePlace} from "./place.js";
 
 usePlace();
 
@@ -86,15 +85,4 @@ test("a dex-lock that speaks another protocol is refused", async () => {
     await dexlock.lock("x").catch((error) => console.log(error.message));
   `, {PATH: folder});
   assert.match(await program.said(), /uses protocol 2, not 1/);
-});
-
-test("the example works with the package as it is installed", async () => {
-  const modules = join(process.env.HOME, "node_modules");
-  mkdirSync(modules);
-  symlinkSync(fileURLToPath(new URL("..", import.meta.url)), join(modules, "dexlock"));
-  const example = join(process.env.HOME, "worker.mjs");
-  copyFileSync(new URL("../../../examples/worker.mjs", import.meta.url), example);
-  const env = {...process.env, DATABASE_URL: `dir:${process.env.HOME}/locks`};
-  const program = start(process.execPath, [example], {env, stdio: ["ignore", "ignore", "inherit"]});
-  assert.deepEqual(await once(program, "exit"), [0, null]);
 });
