@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <map>
@@ -18,11 +19,20 @@ constexpr const char* kPostgresqlScript = DEXLOCK_SOURCES "/tests/servers/postgr
 constexpr const char* kKubernetesScript = DEXLOCK_SOURCES "/tests/servers/kubernetes";
 constexpr const char* kS3Script = DEXLOCK_SOURCES "/tests/servers/s3";
 
-// Runs the script that controls a server, and returns the first line of its output.
+// Runs the script that controls a server, and returns the first line of its output. The script has
+// its own time limits, which allow for a busy machine.
 std::string control(const std::vector<std::string>& words) {
-  const auto output = program_output(words, {});
-  EXPECT_TRUE(output) << output.error().text;
-  return output ? output->substr(0, output->find('\n')) : "";
+  std::string command;
+  for (const std::string& word : words) {
+    command += "'" + word + "' ";
+  }
+  FILE* const pipe = ::popen(command.c_str(), "r");
+  std::string output;
+  for (int byte = 0; pipe != nullptr && (byte = std::fgetc(pipe)) != EOF;) {
+    output += static_cast<char>(byte);
+  }
+  EXPECT_TRUE(pipe != nullptr && ::pclose(pipe) == 0) << command << "has failed";
+  return output.substr(0, output.find('\n'));
 }
 
 class CasServer {
