@@ -41,6 +41,7 @@ in_container() {
   }
   run -0 read_only DEXLOCK_SERVERS="dir:$PLACE/store" dex-lock run job -- printenv DEXLOCK_TOKEN
   [ "$output" = 1 ]
+  run -0 read_only DEXLOCK_SERVERS="dir:$PLACE/store" sh -c 'mount -o remount,ro /dev/shm && dex-lock run job -- ls -d /tmp/dex-lock-0'
   run -125 read_only DEXLOCK_LOCAL=1 dex-lock run job -- true
   [[ $output == *"cannot store local locks"*DEXLOCK_STATE* ]]
 }

@@ -211,6 +211,20 @@ std::optional<path> read_only_base(const LocalPlaces& places) {
   return std::nullopt;
 }
 
+// These may be emptied at any boot, so they hold only saved state, and never a store.
+std::optional<path> volatile_base(LocalPlaces places) {
+  if (!places.memory_root || places.needs_store) {
+    return std::nullopt;
+  }
+  for (const path& root : {*places.memory_root, path("/tmp")}) {
+    places.temporary_root = root;
+    if (prepare_temporary(places)) {
+      return temporary_dir(places) / places.machine;
+    }
+  }
+  return std::nullopt;
+}
+
 // The directory has a name of its own, so that the user's other jobs do not move there.
 Result<LocalPaths> sandbox_paths(LocalPlaces places, const path& read_only) {
   if (places.needs_store) {
@@ -220,13 +234,11 @@ Result<LocalPaths> sandbox_paths(LocalPlaces places, const path& read_only) {
                             read_only.native()));
   }
   places.machine += ".sandbox";
-  for (const path& root : {path(places.temporary_root), places.memory_root.value_or("")}) {
-    places.temporary_root = root;
-    if (!root.empty() && prepare_temporary(places)) {
-      TRY_ASSIGN(auto paths, paths_below(temporary_dir(places) / places.machine));
-      paths.read_only_dir = read_only;
-      return paths;
-    }
+  if (const auto base = prepare_temporary(places) ? temporary_dir(places) / places.machine
+                                                  : volatile_base(places)) {
+    TRY_ASSIGN(auto paths, paths_below(*base));
+    paths.read_only_dir = read_only;
+    return paths;
   }
   return fail(Errc::io, fmt::format("this service can only read its state directory; add "
                                     "ReadWritePaths={} to the unit",
@@ -276,13 +288,11 @@ Result<LocalPaths> local_paths_in(const LocalPlaces& places) {
     TRY(require_temporary_store(places, why));
   }
   if (const auto ready = prepare_temporary(places); !ready) {
-    LocalPlaces in_memory = places;
-    in_memory.temporary_root = places.memory_root.value_or("");
     const bool is_sandboxed =
         places.is_service && ::access(places.temporary_root.c_str(), W_OK) != 0 && errno == EROFS;
-    if ((ready.error().may_go_on || is_sandboxed) && places.memory_root && !places.needs_store &&
-        prepare_temporary(in_memory)) {
-      return paths_below(temporary_dir(in_memory) / places.machine);
+    if (const auto base =
+            ready.error().may_go_on || is_sandboxed ? volatile_base(places) : std::nullopt) {
+      return paths_below(*base);
     }
     return fail(
         Errc::io,
