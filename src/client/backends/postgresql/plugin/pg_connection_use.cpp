@@ -9,14 +9,18 @@ constexpr std::chrono::milliseconds kPgLinger{20};
 constexpr std::chrono::seconds kPgIdleAfter{2};
 // The server can fill up while a client is idle, so the client counts the connections this often.
 constexpr std::chrono::seconds kPgIdleCountPeriod{10};
-// After this long, each pause doubles the idle time, so that a serverless database can suspend.
-constexpr std::chrono::minutes kPgLongIdle{5};
+// After this long, an idle client disconnects, so that a serverless database can suspend.
+constexpr std::chrono::minutes kPgLongIdle{1};
 
 }  // namespace
 
 bool PgConnectionUse::must_disconnect() const {
   return (role_ == Role::waiter && health_.is_nearly_short()) ||
          (role_ == Role::next_waiter && health_.is_short_of_connections());
+}
+
+bool PgConnectionUse::is_asleep() const {
+  return !is_holder() && Clock::now() >= active_at_ + kPgLongIdle;
 }
 
 void PgConnectionUse::on_activity() {
@@ -48,20 +52,21 @@ void PgConnectionUse::check_after(Clock::duration pause) {
 void PgConnectionUse::check_idle_connection() {
   check_due_ = Clock::time_point::max();
   const auto now = Clock::now();
-  if (is_holder() || !health_.counts_connections()) {
+  if (is_holder()) {
     return;
   }
   if (!pool_.is_idle()) {
     check_after(kPgIdleAfter);
   } else if (now < active_at_ + kPgIdleAfter) {
     check_after(active_at_ + kPgIdleAfter - now);
-  } else if (health_.is_crowded()) {
+  } else if (is_asleep() || (health_.counts_connections() && health_.is_crowded())) {
     pool_.renew_connections();
+  } else if (!health_.counts_connections()) {
+    check_after(active_at_ + kPgLongIdle - now);
   } else if (now < count_due_) {
     check_after(count_due_ - now);
   } else if (pool_.has_free_connection()) {
-    const auto idle = now - active_at_;
-    count_due_ = now + (idle < kPgLongIdle ? kPgIdleCountPeriod : idle);
+    count_due_ = now + kPgIdleCountPeriod;
     count_connections();
   }
 }

@@ -3,7 +3,8 @@
 //
 // A client opens more than one only while the server has plenty. On a nearly full server, it keeps
 // only one. A waiter then closes that between its polls, and an idle client closes it too. A holder
-// always keeps its connection, and any client without one may open one.
+// always keeps its connection, and any client without one may open one. After an idle minute, a
+// client disconnects from any server.
 //
 // Threads: the event loop's.
 #pragma once
@@ -30,6 +31,8 @@ class PgConnectionUse {
   [[nodiscard]] bool may_open_another() const { return health_.has_room() && !must_disconnect(); }
   // Returns true if this client is a waiter that may not keep a connection between its calls.
   [[nodiscard]] bool must_disconnect() const;
+  // Returns true if this client has been idle for so long that it keeps no connection.
+  [[nodiscard]] bool is_asleep() const;
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -42,7 +45,7 @@ class PgConnectionUse {
   CallPool<PgConnection>& pool_;
   const PgHealth& health_;
   Role role_ = Role::other;
-  Clock::time_point active_at_;
+  Clock::time_point active_at_ = Clock::now();
   Clock::time_point count_due_;
   Clock::time_point check_due_ = Clock::time_point::max();
   PluginLoop::Timer check_;

@@ -409,7 +409,7 @@ class PgStore final : public CasStore {
   }
 
   void subscribe() {
-    awaits_room_ = is_short_of_connections();
+    awaits_room_ = is_short_of_connections() || use_.is_asleep();
     if (awaits_room_) {
       subscribe_later();
       return;
