@@ -58,13 +58,17 @@ is_free() {
   three_sockets
   begin one
   [ "$(event one '"hello"' 'd["protocol"]')" = 1 ]
-  ask one '"id":1,"do":"acquire","name":"x","timeout_ms":5000,"from a later version":{}'
+  ask one '"id":1,"do":"acquire","name":"x","timeout_ms":5000,"misspelled":null'
   [ "$(event one '"held"' '[d["id"], d["token"], d["tokens"], d["previous"]]')" = '[1, 1, {"x": 1}, null]' ]
   [ "$(event one '"held"' '0 < d["remaining_ms"] < 5000')" = true ]
   run -124 dex-lock run --try x true
   [[ $output == *"agent of pid "* ]]
   told one '"renewed","deadlines":\[\[1,[0-9]+\]\]'
   [ "$(event one '"renewed"' 'd["deadlines"][0][1]')" -gt "$(event one '"held"' 'd["deadline_ms"]')" ]
+  # Both ways to state the deadline advance together.
+  gap=$(($(event one '"renewed"' 'd["deadlines"][0][1] - d["locks"][0]["valid_ms"]') - $(event one '"held"' 'd["deadline_ms"] - d["valid_ms"]')))
+  [ "${gap#-}" -lt 500 ]
+  [ "$(event one '"held"' '[d["lock"], 0 <= d["valid_ms"] - d["remaining_ms"] < 600000]')" = '[1, true]' ]
   ask one '"id":2,"do":"remaining","lock":1'
   [ "$(event one '"remaining"' 'd["id"] == 2 and 0 < d["remaining_ms"] < 5000')" = true ]
   ask one '"id":3,"do":"release","lock":1'
@@ -102,7 +106,7 @@ is_free() {
   ask one '"id":1,"do":"acquire","name":"x","timeout_ms":1000,"stop_timeout_ms":3600000'
   told one '"held"'
   freeze_store "$PLACE/store"
-  told one '"lost","id":1'
+  told one '"lost","id":1,"lock":1'
   ask one '"id":2,"do":"remaining","lock":1'
   [ "$(event one '"remaining"' '[d["remaining_ms"], d["deadline_ms"]]')" = '[0, null]' ]
   ask one '"id":3,"do":"store_value","lock":1,"value":"late"'
@@ -165,66 +169,17 @@ is_free() {
   [ "$(status_of one)" = 1 ]
 }
 
-@test "the signals that a terminal sends to all processes of a program do not end its locks" {
+@test "the signals that are sent to all processes of a service do not end its locks" {
   one_store
   begin one
   ask one '"id":1,"do":"acquire","name":"x"'
   told one '"held"'
-  for signal in INT HUP QUIT TSTP TERM; do
+  for signal in INT HUP QUIT TSTP TERM USR1 USR2 TTIN TTOU ALRM; do
     kill -"$signal" "${PID[one]}"
   done
   ask one '"id":2,"do":"remaining","lock":1'
   told one '"remaining","id":2'
   not_told one '"lost"'
-}
-
-has_gone() {
-  ! kill -0 "$1" 2>/dev/null
-}
-
-killed_program() {
-  one_store
-  cat >"$PLACE/program" <<'END'
-import os, signal, subprocess, sys, time
-agent = subprocess.Popen(["dex-lock", "agent"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-agent.stdin.write(b'{"id":1,"do":"acquire","name":"x","timeout_ms":5000,"stop_timeout_ms":5000}\n')
-agent.stdin.flush()
-while b'"held"' not in agent.stdout.readline():
-    pass
-if "fork" in sys.argv and os.fork() == 0:
-    agent.stdout.close()
-    time.sleep(3600)
-print("held", agent.pid, flush=True)
-if "end" in sys.argv:  # as the system ends it, but for the time between the two
-    agent.stdout.close()
-    time.sleep(0.3)
-    os.kill(os.getpid(), signal.SIGKILL)
-time.sleep(3600)
-END
-}
-
-@test "a program that is killed frees its locks; not before the lease is over if a fork of it lives on" {
-  killed_program
-  local killed
-  beside program python3 "$PLACE/program"
-  told program held
-  kill -KILL "${PID[program]}"
-  eventually has_gone "$(sed 's/held //' "$PLACE/program.out")"
-  is_free x
-  beside forked python3 "$PLACE/program" fork
-  told forked held
-  killed=$(now_ms)
-  kill -KILL "${PID[forked]}"
-  eventually has_gone "$(sed 's/held //' "$PLACE/forked.out")"
-  # Of the ten seconds some had passed since the latest renewal.
-  tries_until_held $((killed + 4000)) is_free x
-}
-
-@test "a program that closes its files as it is killed leaves its locks to whom it has forked" {
-  killed_program
-  beside one python3 "$PLACE/program" fork end
-  [ "$(status_of one)" -eq 137 ]
-  run -124 dex-lock run --try x true
 }
 
 @test "nonsense is answered with the number of the line and what is wrong with it" {
@@ -247,6 +202,7 @@ END
     echo
     printf '%060000d\n' 0 | tr 0 '['
     echo '{"id":17,"do":"release","lock":1}'
+    echo '{"id":20,"do":"read_value","nmae":"x"}'
     echo '{"id":18,"do":"acquire","name":"a b"}'
     echo '{"id":19,"do":"acquire","name":"x","timeout_ms":1}'
   } >"$PLACE/requests"
@@ -260,7 +216,7 @@ for line in open(sys.argv[1]):
         assert event["error"] in ("bad_argument", "cancelled"), event
         print(event["id"], event["text"])
 END
-  head -n 16 "$PLACE/refused" | diff - <(
+  head -n 17 "$PLACE/refused" | diff - <(
     cat <<'END'
 None line 1: invalid JSON: syntax error at byte 1
 None line 2: not a JSON object; a request has the form {"id":...,"do":...}
@@ -278,9 +234,10 @@ None line 12: invalid JSON: syntax error at byte 33
 14 line 14: also cannot be combined with any
 None line 16: invalid JSON: syntax error at byte 60001
 17 no lock is held with the id 1
+20 line 18: unknown key "nmae"; read_value accepts id, do, name, limit_ms, warn_local
 END
   )
-  [ "$(wc -l <"$PLACE/refused")" -eq 18 ]
+  [ "$(wc -l <"$PLACE/refused")" -eq 19 ]
 }
 
 @test "several locks, one of several, shared ones, permits, values and leaders" {
@@ -310,6 +267,14 @@ END
   told two '"value","id":6,"value":null'
   ask two '"id":7,"do":"cancel","request":4'
   told two '"cancelled","id":7'
+}
+
+@test "an observer reports a wrong group" {
+  three_sockets
+  dex-lock run x true
+  DEXLOCK_GROUP=557ec7cd9577a932fd78d2da begin one
+  ask one '"id":1,"do":"observe","name":"leader"'
+  told one '"refused","id":1,"error":"bad_config".*group'
 }
 
 @test "the next holder learns of one that did not release the lock, until it is fenced" {

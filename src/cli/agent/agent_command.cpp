@@ -1,5 +1,6 @@
 #include "cli/agent/agent_command.hpp"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <vector>
 
 #include "cli/agent/agent_locks.hpp"
 #include "cli/agent/program_children.hpp"
@@ -40,7 +42,8 @@ constexpr milliseconds kAgentEndLimit{5'000};
 void leave_signals_to_program() {
   ::signal(SIGPIPE, SIG_IGN);
   if (::isatty(STDIN_FILENO) == 0) {
-    for (const int signal : {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP}) {
+    for (const int signal :
+         {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, SIGTTIN, SIGTTOU, SIGUSR1, SIGUSR2, SIGALRM}) {
       ::signal(signal, SIG_IGN);
     }
   }
@@ -63,6 +66,27 @@ int poll_time(std::optional<nanoseconds> until) {
   return static_cast<int>(std::clamp(left, milliseconds(0), milliseconds(60'000)).count());
 }
 
+// Keeps a container alive for the agents' last releases. A program that has received SIGTERM
+// replaces itself with this, which ends its threads.
+void outlive(const std::vector<pid_t>& agents) {
+  constexpr milliseconds kLimit{2'000};
+  const nanoseconds until = boot_time() + kLimit;
+  for (const pid_t agent : agents) {
+    const UniqueFd exit = open_exit_fd(agent);
+    pollfd ended{.fd = exit.get(), .events = POLLIN, .revents = 0};
+    ::poll(&ended, 1, ended.fd < 0 ? 0 : poll_time(until));
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  ::signal(SIGTERM, SIG_DFL);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+  ::raise(SIGTERM);
+}
+
+std::optional<nanoseconds> earlier_of(std::optional<nanoseconds> a, std::optional<nanoseconds> b) {
+  return a && b ? std::min(a, b) : a ? a : b;
+}
+
 class AgentLoop {
  public:
   explicit AgentLoop(pid_t program)
@@ -75,28 +99,23 @@ class AgentLoop {
   // Until the program wants no more.
   void run() {
     while (!over_) {
-      auto until = locks_.tell_deadlines();
-      if (locks_.would_be_crash()) {
-        until = std::min(until.value_or(nanoseconds::max()), children_.track());
-      }
-      step(until);
-    }
-    if (has_forked_) {
-      locks_.abandon_all();
-    } else if (locks_.would_be_crash()) {
-      static_cast<void>(program_exits_soon());  // Its children get their new parent first.
-      locks_.abandon_unfinished();
+      const auto children_due = locks_.watch_children();
+      step(earlier_of(locks_.tell_deadlines(), children_due));
     }
   }
 
-  // Gives all locks back. False: not in time.
+  // Releases the locks whose work has ended. Returns false if that was not confirmed in time.
   bool end() {
-    locks_.end();
+    locks_.end(find_ending());
     nanoseconds progress_at = boot_time();
     milliseconds limit = kAgentEndLimit;
     std::size_t left = locks_.left();
     while ((left > 0 || !output_.empty()) && boot_time() < progress_at + limit) {
-      step(progress_at + limit);
+      const auto children_due = locks_.watch_children();
+      if (locks_.only_waits_for_children() && output_.empty()) {
+        close_output();
+      }
+      step(locks_.left() < left ? boot_time() : earlier_of(progress_at + limit, children_due));
       if (locks_.left() < left) {
         left = locks_.left();
         progress_at = boot_time();
@@ -115,7 +134,9 @@ class AgentLoop {
     const short output = output_.empty() ? 0 : POLLOUT;
     std::array<pollfd, 4> waiting{{
         {.fd = over_ ? -1 : STDIN_FILENO, .events = input, .revents = 0},
-        {.fd = output_.closed() ? -1 : STDOUT_FILENO, .events = output, .revents = 0},
+        {.fd = output_.closed() || (over_ && output == 0) ? -1 : STDOUT_FILENO,
+         .events = output,
+         .revents = 0},
         {.fd = inbox_->fd(), .events = POLLIN, .revents = 0},
         {.fd = over_ ? -1 : program_.get(), .events = POLLIN, .revents = 0},
     }};
@@ -124,48 +145,50 @@ class AgentLoop {
       inbox_->run();
     }
     if (waiting[0].revents != 0) {
-      over_ = input != POLLIN || !input_.read(take_);
-    }
-    if (waiting[3].revents != 0) {
-      on_program_exit();
-      over_ = true;
+      has_input_ended_ = input == POLLIN && !input_.read(take_);
+      over_ = has_input_ended_ || input != POLLIN;
     }
     output_.write();
-    if (!over_ && (output_.closed() || (waiting[1].revents & (POLLERR | POLLHUP)) != 0)) {
-      leave_if_killed();
-      over_ = true;  // who reads no more learns of no loss
-    }
+    // A program that has closed the output would not learn of a loss.
+    over_ = over_ || waiting[3].revents != 0 || output_.closed() ||
+            (waiting[1].revents & (POLLERR | POLLHUP)) != 0;
   }
 
-  // A program that is killed closes its files a moment before its end is known.
-  [[nodiscard]] bool program_exits_soon() const {
-    constexpr int kEndingMs = 1000;
-    pollfd program{.fd = program_.get(), .events = POLLIN, .revents = 0};
-    return ::poll(&program, 1, kEndingMs) > 0;
+  // Waits until the program has exited, or else until `other` reports a hang-up.
+  [[nodiscard]] bool program_exits_within(milliseconds limit, int other = -1) const {
+    std::array<pollfd, 2> waiting{{{.fd = program_.get(), .events = POLLIN, .revents = 0},
+                                   {.fd = other, .events = hang_up_event(), .revents = 0}}};
+    ::poll(waiting.data(), waiting.size(), static_cast<int>(limit.count()));
+    return waiting[0].revents != 0;
   }
 
-  void leave_if_killed() {
-    if (program_exits_soon()) {
-      on_program_exit();
+  // A program that is killed closes its files, in any order, a moment before its end is known.
+  AgentLocks::Ending find_ending() {
+    using enum AgentLocks::Ending;
+    constexpr milliseconds kDying{1'000};
+    // A program that fails often closes the input on its way out, without waiting for the agent.
+    constexpr milliseconds kUnwinding{500};
+    if (!has_input_ended_) {
+      const bool has_exited = program_exits_within(kDying, STDIN_FILENO);
+      pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
+      if (::poll(&input, 1, 0) == 0) {
+        return has_exited ? forked : gone;
+      }
+      while (input_.read(take_)) {  // The last request may be a release, or `exiting`.
+      }
     }
+    if (children_.is_program_ending()) {
+      static_cast<void>(program_exits_within(kDying));  // Its children get their new parent.
+      return gone;
+    }
+    const bool exits = locks_.depends_on_ending() && program_exits_within(kUnwinding);
+    return exits || children_.is_program_ending() ? gone : closed;
   }
 
-  // The last request may be a release, or the report of a normal exit.
-  void read_last_requests() {
-    pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
-    while (::poll(&input, 1, 0) > 0 && input_.read(take_)) {
-    }
-  }
-
-  // The program has ended. If its end of the input is still open, a process has it that the program
-  // forked, which may be at work under the locks: they are not given back, but run out. Requests
-  // that are still waiting are withdrawn in either case.
-  void on_program_exit() {
-    pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
-    has_forked_ = ::poll(&input, 1, 0) == 0;
-    if (!has_forked_) {
-      read_last_requests();
-    }
+  // The program may be waiting for this, and its children for the program's exit.
+  static void close_output() {
+    const UniqueFd nothing(::open("/dev/null", O_WRONLY | O_CLOEXEC));
+    ::dup2(nothing.get(), STDOUT_FILENO);
   }
 
   void take(std::size_t number, const std::string* line) {
@@ -199,7 +222,7 @@ class AgentLoop {
     take(number, line);
   };
   bool over_ = false;
-  bool has_forked_ = false;  // The program has exited, and a child of it has the input open.
+  bool has_input_ended_ = false;
 };
 
 }  // namespace
@@ -208,7 +231,7 @@ int agent_command(std::span<const std::string> words) {
   CLI::App app(
       "Holds any number of locks for the program that started it. The agent reads requests from "
       "stdin and writes events to stdout, one JSON object per line. When stdin is closed, it "
-      "releases all locks and exits.",
+      "releases the locks whose work has ended, and exits.",
       "dex-lock agent");
   app.group("Hold a lock");
   app.footer(R"(requests (see docs/reference/agent.md for the full list):
@@ -218,8 +241,17 @@ examples:
   # type requests by hand; press Ctrl-D to exit
   dex-lock agent
 )");
+  std::vector<pid_t> outlived;
+  app.add_option("--outlive", outlived,
+                 "only wait up to 2 s for these agents to exit, and then die of SIGTERM")
+      ->type_name("PID,...")
+      ->delimiter(',');
   if (const auto status = parse_words(app, words)) {
     return *status;
+  }
+  if (!outlived.empty()) {
+    outlive(outlived);
+    return static_cast<int>(ExitStatus::ok);
   }
   const pid_t program = ::getppid();
   leave_signals_to_program();

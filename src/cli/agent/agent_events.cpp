@@ -7,6 +7,8 @@
 #include "cli/text/reservation_json.hpp"
 #include "cli/text/status_json.hpp"
 #include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/monotonic_clock.hpp"
 #include "protocol/lease/timing.hpp"
 
 namespace dexlock {
@@ -18,6 +20,15 @@ constexpr int kProtocol = 1;
 
 JsonObject event_object(const std::string& event, std::optional<AgentId> id) {
   return JsonObject().add("event", event).add("id", id);
+}
+
+JsonObject lock_event(const std::string& event, AgentId id) {
+  return event_object(event, id).add("lock", id);
+}
+
+bool is_in_container() {
+  const std::string space = namespace_name("pid");
+  return space.starts_with("pid:") && space != "pid:[4026531836]";  // This is the machine's own.
 }
 
 std::string refusal(std::optional<AgentId> id, const std::string& error, const std::string& text) {
@@ -67,6 +78,7 @@ void add_time(JsonObject& object, const TimeLeft& left) {
   object.add("remaining_ms", left.remaining.count());
   object.add("deadline_ms",
              left.remaining.count() > 0 ? std::optional(left.deadline.count()) : std::nullopt);
+  object.add("valid_ms", left.remaining.count() > 0 ? left.valid.count() : 0);
 }
 
 milliseconds::rep event_time_ms(std::chrono::system_clock::time_point time) {
@@ -104,12 +116,14 @@ std::string event_json(const std::vector<Item>& items) {
 }  // namespace
 
 // The lease ends by the faster one of two clocks, and the program has the other one to go by.
-TimeLeft left_of(const Lease& lease) {
+TimeLeft left_of(const Lease& lease, std::chrono::nanoseconds requested_at) {
+  const auto elapsed = monotonic_time() - requested_at;
   const auto now = boot_time();
   const auto left = lease.remaining();
   const auto sure = left - left / (kMillion / kDriftPpm);
   return {.remaining = std::chrono::floor<milliseconds>(sure),
-          .deadline = std::chrono::floor<milliseconds>(now + sure)};
+          .deadline = std::chrono::floor<milliseconds>(now + sure),
+          .valid = std::chrono::floor<milliseconds>(elapsed + sure)};
 }
 
 std::string hello_event(const std::string& version, const std::vector<std::string>& variables) {
@@ -119,7 +133,8 @@ std::string hello_event(const std::string& version, const std::vector<std::strin
       .add("version", version)
       .add("pid", ::getpid())
       .add("checks_group", true)
-      .add("sets_schema", true);
+      .add("sets_schema", true)
+      .add("in_container", is_in_container());
   if (!variables.empty()) {
     hello.add_json("variables", json_strings(variables));
   }
@@ -147,7 +162,7 @@ std::string held_event(AgentId id, const Lease& lease, const TimeLeft& left) {
                    .add("known", departed->known)
                    .text();
   }
-  return event.add_json("previous", previous).text();
+  return event.add_json("previous", previous).add("lock", id).text();
 }
 
 std::string waiting_event(AgentId id, const Waiting& waiting) {
@@ -164,25 +179,36 @@ std::string waiting_event(AgentId id, const Waiting& waiting) {
            waiting.takeover ? std::optional(waiting.takeover->count()) : std::nullopt)
       .add("answering", waiting.answering)
       .add("servers", waiting.servers)
+      .add("lock", id)
       .text();
 }
 
-std::string remaining_event(AgentId id, const TimeLeft& left) {
-  JsonObject event = event_object("remaining", id);
-  add_time(event, left);
-  return event.text();
+std::string deferred_event(AgentId id, AgentId lock, const std::string& why) {
+  return event_object("waiting", id).add("lock", lock).add("why", why).text();
 }
 
-std::string renewed_event(const std::vector<std::pair<AgentId, milliseconds>>& deadlines) {
+std::string remaining_event(AgentId id, AgentId lock, const TimeLeft& left) {
+  JsonObject event = event_object("remaining", id);
+  add_time(event, left);
+  return event.add("lock", lock).text();
+}
+
+std::string renewed_event(const std::vector<std::pair<AgentId, TimeLeft>>& renewed) {
   std::vector<std::string> pairs;
-  for (const auto& [id, deadline] : deadlines) {
-    pairs.push_back(json_array({std::to_string(id), std::to_string(deadline.count())}));
+  std::vector<std::string> locks;
+  for (const auto& [id, left] : renewed) {
+    pairs.push_back(json_array({std::to_string(id), std::to_string(left.deadline.count())}));
+    locks.push_back(JsonObject().add("lock", id).add("valid_ms", left.valid.count()).text());
   }
-  return JsonObject().add("event", "renewed").add_json("deadlines", json_array(pairs)).text();
+  return JsonObject()
+      .add("event", "renewed")
+      .add_json("deadlines", json_array(pairs))
+      .add_json("locks", json_array(locks))
+      .text();
 }
 
 std::string wanted_event(AgentId id, const Wanted& wanted) {
-  return event_object("wanted", id)
+  return lock_event("wanted", id)
       .add("who", wanted.who)
       .add("message", wanted.message)
       .add("replace", wanted.replace)
@@ -195,7 +221,7 @@ std::string overdue_event(AgentId id, const std::string& why) {
 }
 
 std::string lost_event(AgentId id, const std::string& why) {
-  return event_object("lost", id).add("why", why).text();
+  return lock_event("lost", id).add("why", why).text();
 }
 
 std::string value_event(AgentId id, const std::optional<StoredValue>& value) {

@@ -24,8 +24,10 @@ namespace dexlock {
 struct TimeLeft {
   std::chrono::milliseconds remaining{};
   std::chrono::milliseconds deadline{};  // by CLOCK_BOOTTIME
+  std::chrono::milliseconds valid{};     // This counts from the request for the lock.
 };
-[[nodiscard]] TimeLeft left_of(const Lease& lease);
+// `requested_at` is by monotonic_time().
+[[nodiscard]] TimeLeft left_of(const Lease& lease, std::chrono::nanoseconds requested_at);
 
 [[nodiscard]] std::string hello_event(const std::string& version,
                                       const std::vector<std::string>& variables);
@@ -33,9 +35,9 @@ struct TimeLeft {
 [[nodiscard]] std::string plain_event(const std::string& event, AgentId id);
 [[nodiscard]] std::string held_event(AgentId id, const Lease& lease, const TimeLeft& left);
 [[nodiscard]] std::string waiting_event(AgentId id, const Waiting& waiting);
-[[nodiscard]] std::string remaining_event(AgentId id, const TimeLeft& left);
-[[nodiscard]] std::string renewed_event(
-    const std::vector<std::pair<AgentId, std::chrono::milliseconds>>& deadlines);
+[[nodiscard]] std::string deferred_event(AgentId id, AgentId lock, const std::string& why);
+[[nodiscard]] std::string remaining_event(AgentId id, AgentId lock, const TimeLeft& left);
+[[nodiscard]] std::string renewed_event(const std::vector<std::pair<AgentId, TimeLeft>>& renewed);
 [[nodiscard]] std::string wanted_event(AgentId id, const Wanted& wanted);
 [[nodiscard]] std::string overdue_event(AgentId id, const std::string& why);
 [[nodiscard]] std::string lost_event(AgentId id, const std::string& why);

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "client/api/enclosing_holds.hpp"
+#include "client/api/observation.hpp"
 #include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
+#include "os/platform/monotonic_clock.hpp"
 #include "os/process/memory_limit.hpp"
 
 namespace dexlock {
@@ -13,7 +15,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-constexpr milliseconds kEndLimit{60'000};    // for what nobody waits for any more
+constexpr milliseconds kEndLimit{60'000};  // for what nobody waits for any more
+// Some children only serve the program, and exit right after it.
+constexpr milliseconds kChildrenLimit{1'000};
 constexpr std::size_t kDeadlinesMax = 1000;  // in one event
 
 // These limits bound the agent's memory. See docs/reference/limits.md.
@@ -35,6 +39,10 @@ std::size_t agent_locks_max() {
 // Locks of one timeout are looked at together, and told of in one event.
 constexpr int kLooks = 5;          // in each timeout
 constexpr int kLooksTogether = 2;  // those that are due within this part of the time between
+
+bool may_be_any(const ChildWaits::Running& running) { return !running || !running->empty(); }
+
+std::string first_name_of(const Lease& lease) { return lease.tokens().begin()->first; }
 
 }  // namespace
 
@@ -93,7 +101,7 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   lock.timeout = lease.timeout;
   lock.reports_exit = request.reports_exit;
   lock.has_stop_timeout = lease.stop_timeout.count() > 0;
-  guarded_ += lock.reports_exit ? 1U : 0U;
+  lock.requested_at = monotonic_time();
   if (lease.command.empty()) {
     lease.command = program_;
   }
@@ -150,11 +158,12 @@ void AgentLocks::on_acquired(AgentId id, Outcome outcome) {
   }
   lock.lease = std::move(*outcome);
   lock.granted_at = boot_time();
+  lock.first_child_start = current_start_time();
   if (unwanted) {
     give_back(id, kEndLimit, tell_cancelled);
     return;
   }
-  const TimeLeft left = left_of(*lock.lease);
+  const TimeLeft left = time_left(lock);
   lock.deadline = left.deadline;
   output_.put(
       held_event(id, *lock.lease, left),
@@ -172,7 +181,7 @@ void AgentLocks::on_announced(AgentId id, std::uint64_t serial, std::string& eve
     return;
   }
   Lock& lock = found->second;
-  const TimeLeft left = left_of(*lock.lease);
+  const TimeLeft left = time_left(lock);
   if (left.remaining.count() > 0 && left.deadline > lock.deadline + lock.timeout / 100) {
     lock.deadline = left.deadline;
     event = held_event(id, *lock.lease, left);
@@ -191,6 +200,13 @@ void AgentLocks::on_leader(AgentId id, const std::optional<Leader>& leader) {
   }
 }
 
+void AgentLocks::on_observer_refused(AgentId id, const Error& error) {
+  if (observed_.erase(id) > 0) {
+    postponed_.erase(id);
+    output_.put(refused_event(id, error));
+  }
+}
+
 void AgentLocks::on_wanted(AgentId id, const Wanted& wanted) {
   if (const auto lock = locks_.find(id); lock != locks_.end() && lock->second.lease) {
     output_.put(wanted_event(id, wanted));
@@ -203,15 +219,20 @@ void AgentLocks::on_lost(AgentId id, const std::string& why) {
     return;
   }
   if (lock->second.lease) {
+    lock->second.followers.send({});
     output_.put(lost_event(id, why));
   } else {
     lock->second.early_loss = why;
   }
 }
 
+bool AgentLocks::is_held(AgentId id, const Lock& lock) const {
+  return lock.lease && !lock.afterwards && !child_waits_.contains(id);
+}
+
 AgentLocks::Lock* AgentLocks::held(AgentId id, AgentId lock) {
   const auto found = locks_.find(lock);
-  if (found == locks_.end() || !found->second.lease || found->second.afterwards) {
+  if (found == locks_.end() || !is_held(lock, found->second)) {
     output_.put(refused_event(
         id, {Errc::bad_argument, "no lock is held with the id " + std::to_string(lock)}));
     return nullptr;
@@ -220,7 +241,6 @@ AgentLocks::Lock* AgentLocks::held(AgentId id, AgentId lock) {
 }
 
 void AgentLocks::forget(AgentId id) {
-  guarded_ -= locks_.at(id).reports_exit ? 1U : 0U;
   names_ -= locks_.at(id).names;
   locks_.erase(id);
 }
@@ -241,31 +261,17 @@ void AgentLocks::abandon(AgentId id, std::function<void()> done) {
   });
 }
 
-void AgentLocks::abandon_unfinished() {
-  abandon_if([has_children = children_.any_running()](const Lock& lock) {
-    return lock.reports_exit && (has_children || lock.has_stop_timeout);
-  });
-}
-
-void AgentLocks::abandon_all() {
-  abandon_if([](const Lock&) { return true; });
-}
-
-void AgentLocks::abandon_if(const std::function<bool(const Lock&)>& may_be_in_use) {
-  std::vector<AgentId> unfinished;
-  for (const auto& [id, lock] : locks_) {
-    if (lock.lease && !lock.afterwards && may_be_in_use(lock)) {
-      unfinished.push_back(id);
-    }
-  }
-  for (const AgentId id : unfinished) {
-    abandon(id, [] {});
-  }
-}
-
 void AgentLocks::carry_out(AgentId id, const AbandonRequest& request) {
   if (held(id, request.lock) != nullptr) {
     abandon(request.lock, [this, id] { output_.put(plain_event("abandoned", id)); });
+  }
+}
+
+void AgentLocks::carry_out(AgentId id, const FollowRequest& request) {
+  if (Lock* const lock = held(id, request.lock)) {
+    const auto added = lock->followers.add(request.path);
+    lock->followers.send(lock->lease->holds() ? time_left(*lock).deadline : milliseconds(0));
+    output_.put(added ? plain_event("following", id) : refused_event(id, added.error()));
   }
 }
 
@@ -276,6 +282,12 @@ void AgentLocks::carry_out(AgentId id, const ExitingRequest& /*request*/) {
 
 void AgentLocks::give_back(AgentId id, TimeLimit limit,
                            std::function<void(const Result<void>&)> done) {
+  if (locks_.at(id).followers.send({})) {
+    return abandon(id, [done = std::move(done)] {
+      done(fail(Errc::bad_argument,
+                "the lock was not released, because its command is still running; it will expire"));
+    });
+  }
   when_unused(id, [this, id, limit, done = std::move(done)] {
     const auto over = [this, id, done](const Result<void>& released) {
       forget(id);
@@ -285,8 +297,26 @@ void AgentLocks::give_back(AgentId id, TimeLimit limit,
   });
 }
 
+void AgentLocks::release_after_children(AgentId id, ReleaseRequest request) {
+  const Lock* const lock = held(id, request.lock);
+  if (lock == nullptr) {
+    return;
+  }
+  request.after_children = false;
+  const auto then = [this, id, request](bool ended) {
+    ended ? carry_out(id, request) : carry_out(id, AbandonRequest{request.lock});
+  };
+  if (const auto why = child_waits_.add(
+          request.lock, {first_name_of(*lock->lease), lock->first_child_start, false, then},
+          children_.running())) {
+    output_.put(deferred_event(id, request.lock, *why));
+  }
+}
+
 void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
-  if (request.unless_children && !request.done && children_.any_running()) {
+  if (request.after_children && !request.done) {
+    release_after_children(id, request);
+  } else if (request.unless_children && !request.done && may_be_any(children_.running())) {
     carry_out(id, AbandonRequest{request.lock});
   } else if (const Lock* lock = held(id, request.lock)) {
     auto limit = request.limit;
@@ -300,7 +330,7 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
     if (request.done) {
       note_job_done(*lock->lease);
       if (limit.may_grow()) {  // A finished job may use the rest of its lease.
-        limit.least = std::max(limit.least, left_of(*lock->lease).remaining);
+        limit.least = std::max(limit.least, time_left(*lock).remaining);
       }
     }
     give_back(request.lock, limit, [this, id](const Result<void>& released) {
@@ -334,7 +364,7 @@ void AgentLocks::carry_out(AgentId id, const CancelRequest& request) {
 
 void AgentLocks::carry_out(AgentId id, const RemainingRequest& request) {
   if (const Lock* lock = held(id, request.lock)) {
-    output_.put(remaining_event(id, left_of(*lock->lease)));
+    output_.put(remaining_event(id, request.lock, time_left(*lock)));
   }
 }
 
@@ -421,10 +451,14 @@ void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
   if (!admit_locks(id, 1)) {
     return;
   }
-  auto observed = Election::observe(request.name,
-                                    [this, id, here = here_](const std::optional<Leader>& leader) {
-                                      here([this, id, leader] { on_leader(id, leader); });
-                                    });
+  auto observed = observe_leader(
+      request.name,
+      [this, id, here = here_](const std::optional<Leader>& leader) {
+        here([this, id, leader] { on_leader(id, leader); });
+      },
+      [this, id, here = here_](const Error& error) {
+        here([this, id, error] { on_observer_refused(id, error); });
+      });
   if (observed) {
     observed_.emplace(id, std::move(*observed));
   } else {
@@ -461,7 +495,7 @@ void AgentLocks::look_later(AgentId id, const Lock& lock) {
 }
 
 std::optional<nanoseconds> AgentLocks::tell_deadlines() {
-  std::vector<std::pair<AgentId, milliseconds>> deadlines;
+  std::vector<std::pair<AgentId, TimeLeft>> deadlines;
   const nanoseconds now = boot_time();
   while (!postponed_.empty() && !output_.full()) {
     output_.put(postponed_.extract(postponed_.begin()).mapped());
@@ -473,11 +507,12 @@ std::optional<nanoseconds> AgentLocks::tell_deadlines() {
     if (lock == locks_.end() || !lock->second.lease || !lock->second.lease->holds()) {
       continue;
     }
-    const milliseconds deadline = left_of(*lock->second.lease).deadline;
+    const TimeLeft left = time_left(lock->second);
     // Without a renewal it moves as well, by the drift of clocks that time has taken back.
-    if (deadline > lock->second.deadline + lock->second.timeout / 100) {
-      lock->second.deadline = deadline;
-      deadlines.emplace_back(id, deadline);
+    if (left.deadline > lock->second.deadline + lock->second.timeout / 100) {
+      lock->second.deadline = left.deadline;
+      lock->second.followers.send(lock->second.deadline);
+      deadlines.emplace_back(id, left);
     } else if (const std::string causes = renewal_problems(*lock->second.lease);
                !causes.empty() && !output_.full()) {
       // The program's deadline passes just before `lost` is sent, so it needs the causes now.
@@ -496,22 +531,54 @@ std::optional<nanoseconds> AgentLocks::tell_deadlines() {
                                                      : std::optional(looks_.begin()->first);
 }
 
-void AgentLocks::end() {
+std::optional<nanoseconds> AgentLocks::watch_children() {
+  const auto due = child_waits_.check();
+  return locks_.empty() || ending_ ? due
+                                   : std::min(due.value_or(nanoseconds::max()), children_.track());
+}
+
+bool AgentLocks::depends_on_ending() {
+  const ChildWaits::Running running = locks_.empty() ? std::nullopt : children_.running();
+  return !exiting_ && std::ranges::any_of(locks_, [&](const auto& entry) {
+    const Lock& lock = entry.second;
+    return lock.lease && !lock.reports_exit && (lock.has_stop_timeout || may_be_any(running));
+  });
+}
+
+void AgentLocks::end(Ending ending) {
   ending_ = true;
   observed_.clear();
   reservations_.cancel_all();
+  child_waits_.give_up_at(boot_time() + kChildrenLimit);
   std::vector<AgentId> held_ones;
   for (auto& [id, lock] : locks_) {
     lock.stop.request_stop();
-    if (lock.lease && !lock.afterwards) {
+    if (is_held(id, lock)) {
       held_ones.push_back(id);
     }
   }
+  const ChildWaits::Running running = held_ones.empty() ? std::nullopt : children_.running();
   for (const AgentId id : held_ones) {
-    give_back(id, kEndLimit, [this](const Result<void>& released) {
-      // A lock that was already lost needs no release.
-      last_release_failed_ |= !released && released.error().code != Errc::lease_lost;
-    });
+    const auto finish = [this, id](bool has_work_ended) {
+      if (!has_work_ended) {
+        abandon(id, [] {});
+        return;
+      }
+      give_back(id, kEndLimit, [this](const Result<void>& released) {
+        // A lock that was already lost needs no release.
+        last_release_failed_ |= !released && released.error().code != Errc::lease_lost;
+      });
+    };
+    const Lock& lock = locks_.at(id);
+    // A program that continues can look after the children that it had before the lock.
+    const bool continues = ending == Ending::closed && !lock.reports_exit && !exiting_;
+    if (ending == Ending::forked || (lock.has_stop_timeout && !continues && !exiting_)) {
+      finish(false);
+    } else {
+      child_waits_.add(
+          id, {first_name_of(*lock.lease), continues ? lock.first_child_start : 0, true, finish},
+          running);
+    }
   }
 }
 

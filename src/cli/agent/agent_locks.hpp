@@ -23,6 +23,8 @@
 #include "cli/agent/agent_request.hpp"
 #include "cli/agent/agent_reservations.hpp"
 #include "cli/agent/agent_streams.hpp"
+#include "cli/agent/child_waits.hpp"
+#include "cli/agent/followers.hpp"
 #include "cli/agent/program_children.hpp"
 #include "client/api/async_calls.hpp"
 #include "dexlock/election.hpp"
@@ -43,15 +45,22 @@ class AgentLocks {
   // boot_time(). It must also be called after the output has been written.
   std::optional<std::chrono::nanoseconds> tell_deadlines();
 
-  // Returns true if the program has promised to report a normal exit, has a lock, and has not
-  // reported one. If it goes away now, it has crashed.
-  [[nodiscard]] bool would_be_crash() const { return !exiting_ && guarded_ > 0; }
-  // After a crash, this abandons the locks whose work may still be running.
-  void abandon_unfinished();
-  void abandon_all();
+  // Follows the program's children while that matters, and returns the boot time of the next call.
+  std::optional<std::chrono::nanoseconds> watch_children();
 
-  // Gives all back. It is done when nothing is left.
-  void end();
+  enum class Ending {
+    closed,  // The program has closed the input, and is still running.
+    gone,    // It has exited, or no longer reads its events.
+    forked,  // It has exited, and a child of it has the input open.
+  };
+  // Returns true if end() would treat a lock differently after `closed` and after `gone`.
+  [[nodiscard]] bool depends_on_ending();
+  // Withdraws all requests, and releases the locks whose work has ended. The others expire.
+  void end(Ending ending);
+  // Returns true if all that is left are locks that wait for children.
+  [[nodiscard]] bool only_waits_for_children() const {
+    return child_waits_.size() > 0 && child_waits_.size() == left();
+  }
   [[nodiscard]] std::size_t left() const {
     return locks_.size() + reads_ + reservations_.names() + reservations_.unreserving();
   }
@@ -68,9 +77,12 @@ class AgentLocks {
     std::chrono::milliseconds timeout{};
     bool reports_exit = false;
     bool has_stop_timeout = false;
-    std::chrono::milliseconds deadline{};   // as told
-    std::chrono::nanoseconds granted_at{};  // This is by boot_time().
+    std::chrono::milliseconds deadline{};     // as told
+    std::chrono::nanoseconds granted_at{};    // This is by boot_time().
+    std::uint64_t first_child_start = 0;      // This is the same moment as a process's start time.
+    std::chrono::nanoseconds requested_at{};  // This is by monotonic_time().
     std::string told_wait;
+    Followers followers;
     std::string early_loss;            // told once it is told that it was held
     int calls = 0;                     // Requests that are using the lease...
     std::function<void()> afterwards;  // ... and what waits for their end
@@ -88,6 +100,7 @@ class AgentLocks {
   void carry_out(AgentId id, const AnswerRequest& request);
   void carry_out(AgentId id, const AbandonRequest& request);
   void carry_out(AgentId id, const ExitingRequest& request);
+  void carry_out(AgentId id, const FollowRequest& request);
   void carry_out(AgentId id, ReserveLockRequest request);
   void carry_out(AgentId id, UnreserveRequest request);
   void carry_out(AgentId id, const ListReservationsRequest& request);
@@ -98,6 +111,7 @@ class AgentLocks {
   void on_acquired(AgentId id, Outcome outcome);
   void on_announced(AgentId id, std::uint64_t serial, std::string& event);
   void on_leader(AgentId id, const std::optional<Leader>& leader);
+  void on_observer_refused(AgentId id, const Error& error);
   void on_wanted(AgentId id, const Wanted& wanted);
   void on_lost(AgentId id, const std::string& why);
 
@@ -110,7 +124,9 @@ class AgentLocks {
   // Calls `action` once no request uses the lease.
   void when_unused(AgentId id, std::function<void()> action);
   void abandon(AgentId id, std::function<void()> done);
-  void abandon_if(const std::function<bool(const Lock&)>& may_be_in_use);
+  void release_after_children(AgentId id, ReleaseRequest request);
+  [[nodiscard]] bool is_held(AgentId id, const Lock& lock) const;
+  static TimeLeft time_left(const Lock& lock) { return left_of(*lock.lease, lock.requested_at); }
   void look_later(AgentId id, const Lock& lock);
   void give_back(AgentId id, TimeLimit limit, std::function<void(const Result<void>&)> done);
   // Starts a request that uses a lease, and keeps the lease until the request has completed.
@@ -121,6 +137,7 @@ class AgentLocks {
   AgentOutput& output_;
   std::string program_;
   ProgramChildren& children_;
+  ChildWaits child_waits_{children_};
   Executor here_;
   AgentReservations reservations_{output_, here_};
   std::map<AgentId, Lock> locks_;
@@ -129,10 +146,9 @@ class AgentLocks {
   // While the output is full, only the latest event of each observer is kept.
   std::map<AgentId, std::string> postponed_;
   std::uint64_t serials_ = 0;
-  std::size_t names_ = 0;    // This counts the names of all entries in `locks_`.
-  std::size_t calls_ = 0;    // This counts the requests that are using a lease.
-  std::size_t reads_ = 0;    // This counts the records that are being read.
-  std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
+  std::size_t names_ = 0;  // This counts the names of all entries in `locks_`.
+  std::size_t calls_ = 0;  // This counts the requests that are using a lease.
+  std::size_t reads_ = 0;  // This counts the records that are being read.
   bool exiting_ = false;
   bool ending_ = false;
   bool last_release_failed_ = false;

@@ -1,5 +1,6 @@
 #include "cli/agent/agent_request.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -21,6 +22,20 @@ constexpr milliseconds kUsualValueLimit{10'000};
 class RequestKeys {
  public:
   explicit RequestKeys(const nlohmann::json& object) : object_(object) {}
+
+  // Call this last. A misspelled key is reported before the absence of the right one.
+  void refuse_unread_keys(const std::string& request) {
+    for (const auto& [key, value] : object_.items()) {
+      const bool is_shared = key == "lock" || key == "limit_ms";
+      if (!value.is_null() && !is_shared && std::ranges::find(read_, key) == read_.end()) {
+        wrong_ = "unknown key \"" + key + "\"; " + request + " accepts ";
+        for (const std::string_view& known : read_) {
+          wrong_.append(known).append(&known == &read_.back() ? "" : ", ");
+        }
+        return;
+      }
+    }
+  }
 
   [[nodiscard]] std::optional<std::uint64_t> number(const char* key, std::uint64_t max) {
     const auto* value = find(key);
@@ -90,12 +105,14 @@ class RequestKeys {
   [[nodiscard]] const std::string& wrong() const { return wrong_; }
 
  private:
-  [[nodiscard]] const nlohmann::json* find(const char* key) const {
+  [[nodiscard]] const nlohmann::json* find(const char* key) {
     const auto found = object_.find(key);
+    read_.emplace_back(key);
     return found == object_.end() || found->is_null() ? nullptr : &*found;
   }
 
   const nlohmann::json& object_;
+  std::vector<std::string_view> read_;
   std::string wrong_;
 };
 
@@ -194,6 +211,7 @@ ReleaseRequest release_in(RequestKeys& keys) {
           .limit = limit,
           .done = keys.flag("done"),
           .unless_children = keys.flag("unless_children"),
+          .after_children = keys.flag("after_children"),
           .exit_status = status ? std::optional(static_cast<int>(*status)) : std::nullopt};
 }
 
@@ -234,9 +252,7 @@ using What = decltype(AgentRequest::what);
 const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
   static const std::map<std::string, What (*)(RequestKeys&), std::less<>> kReaders{
       {"acquire", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
-      // An agent of version 0.2.0 would ignore `order`, but it refuses a request with this name.
       {"acquire_ordered", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
-      // The same goes for `reservation_key`, `latest`, and the `exit_status` of the release.
       {"acquire_extended", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
       {"release", [](RequestKeys& keys) -> What { return release_in(keys); }},
       {"reserve", [](RequestKeys& keys) -> What { return reserve_in(keys); }},
@@ -251,6 +267,10 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
                               time_limit_in(keys, kUsualValueLimit)};
        }},
       {"abandon", [](RequestKeys& keys) -> What { return AbandonRequest{keys.id("lock")}; }},
+      {"follow",
+       [](RequestKeys& keys) -> What {
+         return FollowRequest{keys.id("lock"), keys.needed("path", keys.text("path"))};
+       }},
       {"exiting", [](RequestKeys&) -> What { return ExitingRequest{}; }},
       {"cancel", [](RequestKeys& keys) -> What { return CancelRequest{keys.id("request")}; }},
       {"remaining", [](RequestKeys& keys) -> What { return RemainingRequest{keys.id("lock")}; }},
@@ -304,6 +324,7 @@ std::expected<AgentRequest, BadAgentRequest> parse_agent_request(std::string_vie
   }
   AgentRequest request{.id = id, .what = reader->second(keys)};
   request.warns_if_local = keys.flag("warn_local");
+  keys.refuse_unread_keys(word);
   if (!keys.wrong().empty()) {
     return bad(id, keys.wrong());
   }

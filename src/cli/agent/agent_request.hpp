@@ -34,11 +34,16 @@ struct AbandonRequest {
   AgentId lock;
 };
 struct ExitingRequest {};
+struct FollowRequest {
+  AgentId lock;
+  std::string path;
+};
 struct ReleaseRequest {
   AgentId lock;
   TimeLimit limit;
   bool done = false;                 // its job
   bool unless_children = false;      // The lock is abandoned if a child of the program is running.
+  bool after_children = false;       // It is kept until the children since its grant have ended.
   std::optional<int> exit_status{};  // With it, the release stores the outcome of the job.
 };
 struct AnswerRequest {
@@ -93,7 +98,7 @@ struct AgentRequest {
   std::variant<AcquireRequest, ReleaseRequest, CancelRequest, RemainingRequest, StoreValueRequest,
                ReadValueRequest, FencedRequest, ObserveRequest, AnswerRequest, AbandonRequest,
                ExitingRequest, ReserveLockRequest, UnreserveRequest, ListReservationsRequest,
-               LastJobRequest, InspectRequest>
+               LastJobRequest, InspectRequest, FollowRequest>
       what;
   bool warns_if_local = false;
 };

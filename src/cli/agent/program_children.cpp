@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +17,7 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kListingPeriod{250};
+constexpr std::uint64_t kExitingFlag = 0x4;  // Linux sets it before it closes the files.
 
 // Each worker thread of a program has an agent of its own. Neither it nor its ssh clients are work.
 bool is_agent(const ProcessStat& process) {
@@ -30,6 +33,10 @@ bool is_agent(const ProcessStat& process) {
 bool is_still_running(const ProcessStat& earlier) {
   const auto now = read_process_stat(earlier.pid);
   return now && now->start == earlier.start && !has_ended(*now);
+}
+
+bool is_ending(const ProcessStat& now, const ProcessStat& earlier) {
+  return now.start != earlier.start || has_ended(now) || (now.flags & kExitingFlag) != 0;
 }
 
 }  // namespace
@@ -51,61 +58,72 @@ std::chrono::nanoseconds ProgramChildren::track() {
   return due_;
 }
 
-void ProgramChildren::list() {
+// Returns true if the new list is complete.
+bool ProgramChildren::list() {
   const ReadFailures failures;
   const std::uint64_t began = current_start_time();
   auto pending = program_ ? children_of(program_->pid) : std::nullopt;
   if (!pending) {
-    return;
+    return false;
   }
+  // A process stays on the list after its parent has exited.
+  for (const ProcessStat& earlier : listed_) {
+    if (is_still_running(earlier)) {
+      pending->push_back(earlier.pid);
+    }
+  }
+  std::set<pid_t> seen{::getpid()};
   std::vector<ProcessStat> found;
   while (!pending->empty()) {
-    auto process = read_process_stat(pending->back());
+    const pid_t pid = pending->back();
     pending->pop_back();
-    if (process && process->pid != ::getpid() && !is_agent(*process)) {
-      const auto children = children_of(process->pid).value_or(std::vector<pid_t>{});
+    auto process = seen.insert(pid).second ? read_process_stat(pid) : std::nullopt;
+    if (process && !is_agent(*process)) {
+      const auto children = children_of(pid).value_or(std::vector<pid_t>{});
       pending->insert(pending->end(), children.begin(), children.end());
       found.push_back(std::move(*process));
     }
   }
   // The list is incomplete if the program died meanwhile. It may have a new session by now.
   const auto program = read_process_stat(program_->pid);
-  if (!program || program->start != program_->start || has_ended(*program)) {
-    return;
+  if (!program || is_ending(*program, *program_) || failures.any()) {
+    return false;
   }
   program_ = program;
-  // A process stays on the list after its parent has exited.
-  for (ProcessStat& earlier : listed_) {
-    if (std::ranges::find(found, earlier.pid, &ProcessStat::pid) == found.end() &&
-        is_still_running(earlier)) {
-      found.push_back(std::move(earlier));
-    }
-  }
-  if (!failures.any()) {
-    listed_ = std::move(found);
-    listed_at_ = began;
-  }
+  listed_ = std::move(found);
+  listed_at_ = began;
+  return true;
 }
 
 // The agent has been given the same new parent as the program's other children.
 bool ProgramChildren::is_recent_orphan(const ProcessStat& process) const {
-  return program_ && process.parent == ::getppid() && process.session == program_->session &&
-         process.start >= listed_at_ && process.pid != ::getpid() && !has_ended(process);
+  return program_ && process.parent == ::getppid() && process.start >= listed_at_ &&
+         process.pid != ::getpid() && process.pid != program_->pid &&
+         (!is_daemon(process) ||
+          std::ranges::find(listed_, process.session, &ProcessStat::session) != listed_.end());
 }
 
-bool ProgramChildren::any_running() {
+std::optional<std::vector<ProcessStat>> ProgramChildren::running() {
   const ReadFailures failures;
-  list();
-  return std::ranges::any_of(listed_,
-                             [](const ProcessStat& process) {
-                               return is_still_running(process) && !is_agent(process);
-                             }) ||
-         std::ranges::any_of(all_processes(),
-                             [this](const ProcessStat& process) {
-                               return is_recent_orphan(process) && process.pid != program_->pid &&
-                                      !is_agent(process);
-                             }) ||
-         failures.any() || is_program_unknown_;
+  const bool is_complete = list();
+  std::vector<ProcessStat> found;
+  std::ranges::copy_if(listed_, std::back_inserter(found), is_still_running);
+  if (!is_complete) {
+    std::ranges::copy_if(all_processes(), std::back_inserter(found), [this](const auto& process) {
+      return is_recent_orphan(process) && !has_ended(process);
+    });
+  }
+  std::erase_if(found, is_agent);
+  return failures.any() || is_program_unknown_ ? std::nullopt : std::optional(std::move(found));
+}
+
+bool ProgramChildren::is_daemon(const ProcessStat& process) const {
+  return program_ && process.session != program_->session;
+}
+
+bool ProgramChildren::is_program_ending() const {
+  const auto now = program_ ? read_process_stat(program_->pid) : std::nullopt;
+  return program_ && (!now || is_ending(*now, *program_));
 }
 
 }  // namespace dexlock

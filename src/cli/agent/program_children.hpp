@@ -1,4 +1,4 @@
-// Finds the processes that a program has left running after it crashed.
+// Finds the processes that a program has started, also after it has exited.
 //
 // The kernel gives orphans a new parent, so the agent lists the program's descendants while the
 // program is alive. A child that was started after the latest list is recognized by its session.
@@ -24,11 +24,15 @@ class ProgramChildren {
   // Lists the descendants again if that is due, and returns the boot time of the next call.
   std::chrono::nanoseconds track();
 
-  // Returns true if a process that the program started, other than an agent, may still be running.
-  [[nodiscard]] bool any_running();
+  // Returns the running descendants other than agents, or nothing if they cannot be known.
+  [[nodiscard]] std::optional<std::vector<ProcessStat>> running();
+  // Returns true if the process has left the program's session.
+  [[nodiscard]] bool is_daemon(const ProcessStat& process) const;
+  // Returns true if the program is gone, or if the kernel has begun to end it.
+  [[nodiscard]] bool is_program_ending() const;
 
  private:
-  void list();
+  bool list();
   [[nodiscard]] bool is_recent_orphan(const ProcessStat& process) const;
 
   std::optional<ProcessStat> program_;

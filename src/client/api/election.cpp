@@ -5,11 +5,13 @@
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/observation.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/config/client_context.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/engine/record_reader.hpp"
+#include "client/ops/permanent_refusal.hpp"
 #include "client/ops/stored_value.hpp"
 #include "os/mutex.hpp"
 
@@ -22,16 +24,24 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLocalLook{100};
 constexpr milliseconds kRemoteLook{1'000};
 constexpr milliseconds kPushedLook{5'000};
+// Credentials that have worked may be refused for this long, while they are being replaced.
+constexpr milliseconds kObserverRotation{30'000};
 
 // Works on the loop of its connections; what others ask is told from what it noted last.
 class Observation final : public Election, private Engine::User {
  public:
-  Observation(const ClientContext& context, std::string name, OnChange on_change)
+  Observation(const ClientContext& context, std::string name, OnChange on_change,
+              std::function<void(const Error&)> on_refusal = {})
       : name_(std::move(name)),
         on_change_(std::move(on_change)),
+        on_refusal_(std::move(on_refusal)),
         shared_(SharedEngine::of(context)),
         timer_(shared_->engine().runtime(), [this] { reader_->read(); }) {
-    shared_->call([this] { shared_->engine().enter(*this); });
+    shared_->call([this] {
+      permanent_.emplace(shared_->engine());
+      tolerated_until_ = shared_->engine().runtime().steady_now();
+      shared_->engine().enter(*this);
+    });
   }
 
   ~Observation() override {
@@ -39,6 +49,7 @@ class Observation final : public Election, private Engine::User {
       shared_->engine().leave(*this);
       cluster_.unwatch(name_, client_);
       reader_.reset();
+      permanent_.reset();
       timer_.cancel();
     });
   }
@@ -53,11 +64,31 @@ class Observation final : public Election, private Engine::User {
   }
 
  private:
-  void on_fatal(const Error& error) override { note_trouble(error.text); }
+  void on_fatal(const Error& error) override {
+    note_trouble(error.text);
+    refuse(error);
+  }
 
   void on_change(std::size_t) override {
     if (!cluster_.group()) {
       note_trouble(explain_no_group(cluster_));
+      check_refusals();
+    }
+  }
+
+  void check_refusals() {
+    if (const auto error = permanent_->find(reader_ ? &name_ : nullptr)) {
+      refuse(*error);
+    } else if (const Error failure = explain_no_quorum(cluster_, name_);
+               must_correct(failure.code) &&
+               is_quorum_hopeless(cluster_, name_, tolerated_until_)) {
+      refuse(failure);
+    }
+  }
+
+  void refuse(const Error& error) {
+    if (const auto report = std::exchange(on_refusal_, nullptr)) {
+      report(error);
     }
   }
 
@@ -71,8 +102,10 @@ class Observation final : public Election, private Engine::User {
   void on_read(const std::optional<Record>& record) {
     if (!record) {
       note_trouble(explain_no_quorum(cluster_, name_).text);
+      check_refusals();
       return;
     }
+    tolerated_until_ = shared_->engine().runtime().steady_now() + kObserverRotation;
     note_trouble({});
     std::optional<Leader> leader;
     if (const auto value = stored_value(*record); value && value->by_holder) {
@@ -100,11 +133,14 @@ class Observation final : public Election, private Engine::User {
 
   std::string name_;
   OnChange on_change_;
+  std::function<void(const Error&)> on_refusal_;
   std::shared_ptr<SharedEngine> shared_;
   Cluster& cluster_ = shared_->engine().cluster();
   const ClientId client_ = shared_->engine().runtime().new_client_id();
   Timer timer_;
   std::optional<RecordReader> reader_;
+  std::optional<PermanentRefusal> permanent_;
+  SteadyTime tolerated_until_;  // Earlier failures of servers are no reason to give up.
 
   mutable Mutex mutex_;
   std::optional<Leader> leader_ GUARDED_BY(mutex_);
@@ -128,6 +164,13 @@ Result<std::unique_ptr<Election>> Client::observe(std::string name,
                                                   Election::OnChange on_change) const {
   TRY_ASSIGN(const auto context, context_for_lock(name, *this));
   return std::make_unique<Observation>(context, std::move(name), std::move(on_change));
+}
+
+Result<std::unique_ptr<Election>> observe_leader(std::string name, Election::OnChange on_change,
+                                                 std::function<void(const Error&)> on_refusal) {
+  TRY_ASSIGN(const auto context, context_for_lock(name, default_client()));
+  return std::make_unique<Observation>(context, std::move(name), std::move(on_change),
+                                       std::move(on_refusal));
 }
 
 void Client::async_campaign(LeaseOptions options, std::string value, Executor executor,

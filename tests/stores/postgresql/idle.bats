@@ -103,3 +103,30 @@ except dexlock.Busy:
   [ "$(sessions_of staying)" = "$before" ]
   end_holder holder
 }
+
+# bats test_tags=long
+@test "after an idle minute, a client that has waited disconnects until its next request" {
+  start_holder holder --timeout 200 job
+  PGAPPNAME=worker beside worker python3 -c 'import dexlock, os, sys, time
+locks = dexlock.Client(sys.argv[1])
+print("busy", not locks.lock("job").acquire(timeout=3), flush=True)
+while not os.path.exists("awake"):
+    time.sleep(0.1)
+print("acquired", locks.lock("job").acquire(timeout=60), flush=True)' "$GUARDED"
+  eventually grep -q 'busy True' worker.out
+  wait_for 120 has_sessions worker -eq 0
+  logins=$(sql -c 'SELECT sum(sessions) FROM pg_stat_database')
+  sleep 30 # Nothing must happen in this time.
+  has_sessions worker -eq 0
+  [ "$(sql -c 'SELECT sum(sessions) FROM pg_stat_database')" -le $((logins + 3)) ]
+  touch awake
+  end_holder holder
+  eventually grep -q 'acquired True' worker.out
+}
+
+@test "an observer reports a wrong password" {
+  mkfifo requests
+  PGPASSWORD=wrong DEXLOCK_SERVERS=$GUARDED beside agent sh -c 'exec dex-lock agent <>requests'
+  echo '{"id":1,"do":"observe","name":"job"}' >requests
+  eventually grep -q '"refused","id":1,"error":"not_permitted".*password' agent.out
+}

@@ -2,6 +2,7 @@
 // the wall clock.
 #include "os/platform/clock.hpp"
 
+#include "os/platform/monotonic_clock.hpp"
 #include "protocol/lease/timing.hpp"
 
 namespace dexlock {
@@ -9,6 +10,8 @@ namespace dexlock {
 Nanoseconds boot_time() { return read_clock(CLOCK_MONOTONIC_RAW); }  // mach_continuous_time()
 
 Nanoseconds raw_time() { return read_clock(CLOCK_UPTIME_RAW); }  // mach_absolute_time()
+
+Nanoseconds monotonic_time() { return raw_time(); }
 
 std::uint32_t clock_drift_ppm() { return kDriftPpm; }
 

@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "os/platform/monotonic_clock.hpp"
 #include "protocol/lease/timing.hpp"
 
 namespace dexlock {
@@ -25,6 +26,8 @@ std::optional<std::chrono::seconds> kernel_boot_time() {
 Nanoseconds boot_time() { return read_clock(CLOCK_BOOTTIME); }
 
 Nanoseconds raw_time() { return read_clock(CLOCK_MONOTONIC_RAW); }
+
+Nanoseconds monotonic_time() { return read_clock(CLOCK_MONOTONIC); }
 
 std::uint32_t clock_drift_ppm() { return kDriftPpm; }
 

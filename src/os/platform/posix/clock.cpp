@@ -15,6 +15,7 @@
 #include <expected>
 #include <string>
 
+#include "os/platform/monotonic_clock.hpp"
 #include "os/platform/unique_fd.hpp"
 #include "os/platform/wall_steps.hpp"
 #include "protocol/lease/timing.hpp"
@@ -59,6 +60,8 @@ Nanoseconds boot_time() {
 }
 
 Nanoseconds raw_time() { return read_clock(CLOCK_MONOTONIC); }
+
+Nanoseconds monotonic_time() { return read_clock(CLOCK_MONOTONIC); }
 
 std::uint32_t clock_drift_ppm() { return kWideDriftPpm; }
 
