@@ -43,6 +43,7 @@
 #include "cli/run/remaining_command.hpp"
 #include "cli/run/run_command.hpp"
 #include "cli/run/stop_runs_command.hpp"
+#include "cli/run/supervise_command.hpp"
 #include "cli/serve_command.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/exit_status.hpp"
@@ -92,6 +93,7 @@ constexpr std::array kCommands{
     Command{"manual", manual_command, false, "generate manual pages or shell completion"},
     Command{"gateway", gateway_command, false, kHidden},
     Command{"stop-runs", stop_runs_command, false, kHidden},
+    Command{"supervise", supervise_command, false, kHidden},
     Command{"complete", complete_command, false, kHidden},
 };
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import socket
 import subprocess
 import tempfile
@@ -40,6 +41,13 @@ DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "USER": "app
                          "PORT": urlsplit(DATABASE_URL).port, "NAME": urlsplit(DATABASE_URL).path[1:]}}
 """
 
+MANAGE = """
+import os, sys
+from django.core.management import execute_from_command_line
+os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
+execute_from_command_line(sys.argv)
+"""
+
 DJANGO_TESTS = """
 from django.conf import settings
 from django.db import connection
@@ -65,6 +73,24 @@ def withdraw(user_id, amount, token):
     time.sleep(0.005)
     balances[user_id] = balance
     return balance
+"""
+
+INVOICES = """
+import os, psycopg2
+with psycopg2.connect(os.environ["DATABASE_URL"]) as setup:
+    setup.cursor().execute(%r "CREATE TABLE invoices AS SELECT generate_series(1, 2) AS id, false AS paid")
+
+def due_invoices():
+    return [1]
+""" % re.findall(r"```sql\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)[0]
+
+STALE_WRITE = """
+import types
+try:
+    with fenced_transaction(types.SimpleNamespace(name="invoices", token=0)) as cursor:
+        cursor.execute("UPDATE invoices SET paid = true")
+except dexlock.Lost:
+    print("rejected")
 """
 
 USER_IDS = ["auth0|123", "auth0_123", "josé", "o'neil@example.com", "YQ==", "../" + "x" * 300]
@@ -133,13 +159,17 @@ class RecipeTest(PlaceTest):
     def test_django_migrates_and_its_tests_run_twice_and_drop_their_database(self) -> None:
         self.write({"settings.py": recipe("Django") + DJANGO_SETTINGS, "shop/__init__.py": "",
                     "shop/management/commands/migrate_locked.py": recipe("Django", 1),
-                    "shop/runner.py": recipe("Django", 2), "shop/tests.py": DJANGO_TESTS})
-        os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
-        self.assertIn("Applying contenttypes", self.run_python("-m", "django", "migrate_locked"))
+                    "shop/runner.py": recipe("Django", 2), "shop/tests.py": DJANGO_TESTS, "manage.py": MANAGE})
+        self.assertIn("Applying contenttypes", self.run_python("manage.py", "migrate_locked"))
         for _ in range(2):
-            self.assertIn("Ran 1 test", self.run_python("-m", "django", "test"))
+            self.assertIn("Ran 1 test", self.run_python("manage.py", "test"))
             self.assertEqual("", self.sql("SELECT datname FROM pg_database WHERE datname LIKE 'test%'"))
         self.assertEqual("lock/migrate", self.sql("SELECT key FROM locks.dex_lock WHERE key LIKE 'lock/%'"))
+
+    def test_the_database_rejects_the_write_of_a_former_holder(self) -> None:
+        self.write({"main.py": INVOICES + recipe("Fence writes to PostgreSQL") + STALE_WRITE})
+        self.assertEqual("rejected\n", self.run_python("main.py"))
+        self.assertEqual("1", self.sql("SELECT id FROM invoices WHERE paid"))
 
     def serve(self, application: str) -> str:
         """Starts uvicorn and returns its URL."""
