@@ -183,6 +183,8 @@ foreach(file ${node_tests})
   planned_test(cli.node_${name} cli 600 COMMAND node --test ${file} FILES ${file}
                PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/bindings/node)
 endforeach()
+set(file ${PROJECT_SOURCE_DIR}/bindings/node/test/deployments.js)
+planned_test(package.node_deployments package 3600 COMMAND node --test ${file} FILES ${file})
 
 set(store_kinds directory native ssh ssh-dex-lock etcd postgresql kubernetes s3)
 file(GLOB scenario_files CONFIGURE_DEPENDS ${tests}/stores/*.bats)

@@ -21,7 +21,7 @@ function packagesAbove(directory) {
 function findBundled() {
   const places = [];
   if (typeof __dirname === "string") { // It is undefined in a bundle that is an ES module.
-    // Next.js reads this expression, and copies the directory into its standalone output.
+    // Next.js with Turbopack reads this expression, and copies the directory into its standalone output.
     places.push(path.join(__dirname, "bundled"));
   }
   const script = process.argv[1];
@@ -33,4 +33,16 @@ function findBundled() {
   return places.map((place) => [place, PLATFORM, "dex-lock"].join("/")).find((file) => fs.existsSync(file));
 }
 
-module.exports = {PLATFORM, findBundled};
+/**
+ * Nothing calls this. Next.js with webpack evaluates the expressions that contain __dirname, and copies these directories
+ * into its standalone output. In a monorepo, the package can be above the application.
+ */
+function directoriesToDeploy() {
+  return [
+    __dirname && `${process.cwd()}/node_modules/dexlock/bundled`,
+    __dirname && `${process.cwd()}/../node_modules/dexlock/bundled`,
+    __dirname && `${process.cwd()}/../../node_modules/dexlock/bundled`,
+  ];
+}
+
+module.exports = {PLATFORM, directoriesToDeploy, findBundled};

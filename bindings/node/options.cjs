@@ -40,7 +40,7 @@ function wholeTime(option, value) {
  * @param {Callback} value
  */
 function callback(what, value) {
-  if (value != null && (typeof value !== "function" || /Generator/.test(Reflect.get(value, Symbol.toStringTag)))) {
+  if (value != null && (typeof value !== "function" || /Generator/.test(Object.prototype.toString.call(value)))) {
     throw new TypeError(`${what} must be a plain or async function`);
   }
   return value;

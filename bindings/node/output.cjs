@@ -1,10 +1,23 @@
 // Reads the lines that an agent prints, either from the event loop or while the program blocks that loop.
 "use strict";
 
-const {readSync} = require("node:fs");
+const {closeSync, constants, openSync, readSync} = require("node:fs");
 const {StringDecoder} = require("node:string_decoder");
 
 const chunk = Buffer.alloc(65536);
+
+/**
+ * Deno does not let a program read the descriptor of a pipe, but on Linux the pipe can be opened again.
+ * @param {number} fd
+ */
+function readReopened(fd) {
+  const file = openSync(`/proc/self/fd/${fd}`, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    return readSync(file, chunk);
+  } finally {
+    closeSync(file);
+  }
+}
 
 class AgentOutput {
   hasEnded = false;
@@ -42,7 +55,8 @@ class AgentOutput {
   // Node.js has no public way to read from a child synchronously.
   #readChunk() {
     try {
-      const length = readSync(Reflect.get(this.#stream, "_handle").fd, chunk);
+      const {fd} = Reflect.get(this.#stream, "_handle");
+      const length = process.versions.deno ? readReopened(fd) : readSync(fd, chunk);
       this.hasEnded = length === 0;
       return length;
     } catch {

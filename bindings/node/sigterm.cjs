@@ -14,9 +14,10 @@ const {sharedByCopies} = require("./copies.cjs");
 
 /** @type {Set<Holder>} */
 const holders = new Set();
+let isJustAdded = false; // Deno also passes a signal to a listener that is added while another one handles it.
 
 function onSigterm() {
-  if (process.listenerCount("SIGTERM") === 1) {
+  if (process.listenerCount("SIGTERM") === 1 && !isJustAdded) {
     process.off("SIGTERM", onSigterm);
     holders.forEach((holder) => holder.finish());
     process.kill(process.pid, "SIGTERM");
@@ -34,6 +35,8 @@ function update() {
     process.off("SIGTERM", onSigterm).off("beforeExit", receivePendingSignal);
   } else if (count === 0 && [...holders].some((holder) => holder.hasLocks())) {
     process.on("SIGTERM", onSigterm).off("beforeExit", receivePendingSignal).once("beforeExit", receivePendingSignal);
+    isJustAdded = true;
+    queueMicrotask(() => isJustAdded = false);
   }
 }
 

@@ -50,7 +50,7 @@ const APPLICATION = `
   Object.assign(globalThis, {config: {databaseUrl: process.env.DATABASE_URL}, rows: [1], urls: [1], startServer() {}});
   Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose");
   console.error = (text) => log("failed: " + text);
-  process.on("uncaughtException", (error) => log("failed: " + error.message));
+  process.on("uncaughtException", (error) => log("failed: " + (error.name === "SuppressedError" ? error.error : error).message));
 `;
 
 const EVENTS = {
