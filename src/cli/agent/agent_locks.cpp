@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "client/api/enclosing_holds.hpp"
-#include "client/api/observation.hpp"
 #include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/monotonic_clock.hpp"

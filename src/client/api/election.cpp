@@ -5,7 +5,7 @@
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/call_engine.hpp"
-#include "client/api/observation.hpp"
+#include "client/api/server_condition.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/config/client_context.hpp"

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "dexlock/election.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/lease.hpp"
 
@@ -20,6 +21,10 @@ namespace dexlock {
 [[nodiscard]] bool runs_other_command(const Lease& lease);
 // Returns Lease::loss() without the lines about single servers.
 [[nodiscard]] std::string loss_summary(const Lease& lease);
+
+// Works like Election::observe(). `on_refusal` is called once if waiting cannot cure an error.
+[[nodiscard]] Result<std::unique_ptr<Election>> observe_leader(
+    std::string name, Election::OnChange on_change, std::function<void(const Error&)> on_refusal);
 
 // Returns `usual`, or more if the open connections of this process have been too slow for that.
 [[nodiscard]] std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual);
