@@ -33,16 +33,4 @@ function findBundled() {
   return places.map((place) => [place, PLATFORM, "dex-lock"].join("/")).find((file) => fs.existsSync(file));
 }
 
-/**
- * Nothing calls this. Next.js with webpack evaluates the expressions that contain __dirname, and copies these directories
- * into its standalone output. In a monorepo, the package can be above the application.
- */
-function directoriesToDeploy() {
-  return [
-    __dirname && `${process.cwd()}/node_modules/dexlock/bundled`,
-    __dirname && `${process.cwd()}/../node_modules/dexlock/bundled`,
-    __dirname && `${process.cwd()}/../../node_modules/dexlock/bundled`,
-  ];
-}
-
-module.exports = {PLATFORM, directoriesToDeploy, findBundled};
+module.exports = {PLATFORM, findBundled};

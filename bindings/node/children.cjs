@@ -1,5 +1,5 @@
 // Notices child processes that the program has tried to stop, for example with a `signal` or a `timeout`. The call that
-// has started such a child can fail long before the child and its descendants have ended.
+// has started such a child can fail long before the child and its descendants have ended. Node.js 18 lacks the channel.
 "use strict";
 
 const {channel} = require("node:diagnostics_channel");

@@ -85,7 +85,8 @@ function cannotRun(path, error, env = {}) {
     advice = `; it is not on PATH, and this package includes no program for ${PLATFORM}. To install it, run ` +
       "`npm install FILE` with the npm package for this machine from a dex-lock release, or run " +
       "`./quickstart && sudo cmake --install build/quickstart` in the dex-lock sources. A bundled " +
-      "application needs node_modules/dexlock next to it. If the program is elsewhere, set DEXLOCK_PROGRAM to its path";
+      "application needs node_modules/dexlock/bundled next to it, so add that to outputFileTracingIncludes in Next.js. " +
+      "If the program is elsewhere, set DEXLOCK_PROGRAM to its path";
   }
   return `cannot run ${path}: ${code}${advice}`;
 }

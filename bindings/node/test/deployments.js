@@ -34,7 +34,6 @@ function linesOf(project, name) {
 // The start-up hook and the route each get their own copy of the package.
 const NEXT_APPLICATION = {
   "package.json": "{}",
-  "next.config.js": 'module.exports = {output: "standalone", experimental: {cpus: 1}};',
   "instrumentation.js": `export async function register() {
     if (process.env.NEXT_RUNTIME === "nodejs") {
       const dexlock = await import("dexlock");
@@ -50,9 +49,14 @@ const NEXT_APPLICATION = {
     });`,
 };
 
-for (const bundler of ["webpack", "turbopack"]) {
-  test(`the standalone output of Next.js with ${bundler} takes locks, and releases them at SIGTERM`, async () => {
-    const project = newProject(NEXT_APPLICATION);
+const [WEBPACK_SETTING] = /outputFileTracingIncludes: [^`]+/.exec(readFileSync(join(TOP, "bindings/node/README.md"), "utf8"));
+
+for (const [bundler, setting] of [["webpack", WEBPACK_SETTING], ["turbopack", ""]]) {
+  test(`the standalone output of Next.js with ${bundler} takes locks, and releases them at SIGTERM`, async (t) => {
+    const project = newProject({
+      ...NEXT_APPLICATION,
+      "next.config.js": `module.exports = {output: "standalone", experimental: {cpus: 1}, ${setting}};`,
+    });
     execFileSync("cp", ["-a", `${MODULES}/.`, join(project, "node_modules")]);
     const env = {...process.env, NEXT_TELEMETRY_DISABLED: "1"};
     const build = spawnSync(process.execPath, ["node_modules/next/dist/bin/next", "build", `--${bundler}`], {cwd: project, env, encoding: "utf8"});
@@ -65,6 +69,7 @@ for (const bundler of ["webpack", "turbopack"]) {
     const port = execFileSync(join(TOP, "tests/lib/free-port"), {encoding: "utf8"}).trim();
     const server = start(process.execPath, ["server.js"],
       {cwd, env: {...env, PATH: "/nowhere", HOSTNAME: "127.0.0.1", PORT: port}, stdio: ["ignore", "ignore", "inherit"]});
+    t.after(() => server.kill("SIGKILL"));
     let response;
     await eventually(async () => hasEnded(server) || (response = await fetch(`http://127.0.0.1:${port}/`).catch(() => {})));
     assert.equal(await response?.text(), '["Busy",true]');

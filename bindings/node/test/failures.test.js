@@ -7,7 +7,7 @@ import {readFileSync} from "node:fs";
 import {test} from "node:test";
 
 import * as dexlock from "../dexlock.js";
-import {TOOLS, eventually, isFree, signalAgent, signalServers, start, startNode, usePlace} from "./place.js";
+import {REPORTS_CHILDREN, TOOLS, eventually, isFree, signalAgent, signalServers, start, startNode, usePlace} from "./place.js";
 
 usePlace();
 
@@ -103,39 +103,42 @@ test("a job that has seen its lease expire is not recorded", async () => {
 });
 
 test("an exit does not finish a job", async () => {
-  const job = (work) => `await dexlock.withLock("e", {once: "k", recordOutcome: true}, (lock) => { console.log("ran"); ${work} });`;
+  const job = (work) => `await dexlock.withLock("e", {once: "k"}, (lock) => { console.log("ran"); ${work} });`;
   assert.equal(outputOf([], job("process.exit(0);")), "ran");
-  await eventually(async () => (await dexlock.lastJob("e"))?.exitStatus === 1);
   assert.equal(outputOf([], job("lock.done(); process.exit(0);")), "ran");
   assert.equal(outputOf([], job("")), "");
 });
 
-test("interrupted work keeps its lock until its child has ended", async () => {
-  const options = {timeout: 3_600_000};
-  const client = new dexlock.Client({configDir: process.env.DEXLOCK_CONF});
+async function startStubbornChild(t) {
+  const child = start("sh", ["-c", "trap '' TERM; echo; read -r _"], {detached: false});
+  t.after(() => child.stdin.end());
+  await once(child.stdout, "data");
+  return child;
+}
+
+async function assertHeldUntilEnd(name, child) {
+  assert.equal(await isFree(name), false);
+  child.stdin.end();
+  await eventually(() => isFree(name));
+}
+
+test("work that throws keeps its lock until its child has ended", async (t) => {
   let child;
-  const startChild = () => {
-    child = start("sh", ["-c", "trap '' TERM; echo; read -r _"], {detached: false});
-    return once(child.stdout, "data");
-  };
-  for (const interrupt of [
-    () => assert.rejects(dexlock.withLock("i", options, async () => {
-      await startChild();
-      throw new Error("too slow");
-    }), /too slow/),
-    async () => {
-      const lock = await client.lock("i", options);
-      await startChild();
-      child.kill();
-      await lock.release();
-      await client.close();
-    },
-  ]) {
-    await interrupt();
-    assert.equal(await isFree("i"), false);
-    child.stdin.end();
-    await eventually(() => isFree("i"));
-  }
+  await assert.rejects(dexlock.withLock("throws", {timeout: 3_600_000}, async () => {
+    child = await startStubbornChild(t);
+    throw new Error("too slow");
+  }), /too slow/);
+  await assertHeldUntilEnd("throws", child);
+});
+
+test("a release waits for a child that was told to stop, and close() does not", {skip: !REPORTS_CHILDREN}, async (t) => {
+  const client = new dexlock.Client({configDir: process.env.DEXLOCK_CONF});
+  const lock = await client.lock("stopping", {timeout: 3_600_000});
+  const child = await startStubbornChild(t);
+  child.kill();
+  await lock.release();
+  await client.close();
+  await assertHeldUntilEnd("stopping", child);
 });
 
 // Each program prints how its own listeners have reacted.

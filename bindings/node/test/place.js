@@ -18,6 +18,8 @@ const SERVER = fileURLToPath(new URL("../../../tests/servers/native", import.met
 export const TOP = fileURLToPath(new URL("../../..", import.meta.url));
 export const TOOLS = join(TOP, "build/node-tools/node_modules");
 
+export const REPORTS_CHILDREN = !process.version.startsWith("v18."); // See children.cjs.
+
 const started = [];
 const servers = [];
 

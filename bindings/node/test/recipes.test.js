@@ -9,7 +9,7 @@ import {test} from "node:test";
 import {promisify} from "node:util";
 
 import {Client} from "../dexlock.js";
-import {TOOLS, eventually, hasEnded, installRelease, recipesOf, start, usePlace} from "./place.js";
+import {REPORTS_CHILDREN, TOOLS, eventually, hasEnded, installRelease, recipesOf, start, usePlace} from "./place.js";
 
 usePlace([]);
 
@@ -118,5 +118,6 @@ test("recipes", {concurrency: 8}, async (t) => {
     .filter(([heading, code]) => /\.(withLock|lock)\(/.test(code) && !WITHOUT_WORK.includes(heading));
   assert.deepEqual(printed.map(([heading]) => heading), Object.keys(RECIPES));
   await Promise.all(Object.entries(EVENTS).flatMap(([what, event]) => printed.map(([heading, code]) =>
-    t.test(`${heading}: ${what}`, () => run(RECIPES[heading], programOf(code, RECIPES[heading]), event)))));
+    t.test(`${heading}: ${what}`, {skip: what === "a timeout" && code.includes("await using") && !REPORTS_CHILDREN}, () =>
+      run(RECIPES[heading], programOf(code, RECIPES[heading]), event)))));
 });

@@ -82,9 +82,9 @@ test("a release stores the outcome on request", async () => {
   assert.deepEqual([bad.exitStatus, bad.succeeded, bad.lastSuccess], [1, false, good.lastSuccess]);
 });
 
-test("process.exit() supplies the stored status", async () => {
-  for (const status of [7, 0]) {
-    await statusOf(startNode(`await dexlock.withLock("e", {recordOutcome: true}, () => process.exit(${status}));`));
+test("process.exit() supplies the stored status, which is a success only after done()", async () => {
+  for (const [work, status] of [["process.exit(7)", 7], ["process.exit(0)", 1], ["lock.done(); process.exit(0)", 0]]) {
+    await statusOf(startNode(`await dexlock.withLock("e", {recordOutcome: true}, (lock) => { ${work}; });`));
     await eventually(async () => (await dexlock.lastJob("e"))?.exitStatus === status);
     assert.equal((await dexlock.lastJob("e")).succeeded, status === 0);
   }
