@@ -11,12 +11,14 @@ from ._agent import encode_keys
 # tokens of the enclosing holds.
 CallOptions = Tuple[Optional[int], Optional[str], str, Optional[str]]
 
+MARGIN_MAX_MS = 1000
+
 
 class AcquireRequest:
 
     def __init__(self, lock_options: Dict[str, Any], call_options: CallOptions) -> None:
         self.call_options = wait_ms, reservation_key, path, inside = call_options
-        script = os.path.basename(path)
+        script = os.path.basename(path).encode(errors="replace").decode()
         keys: Dict[str, Any] = {
             **lock_options,
             "reservation_key": reservation_key,
@@ -24,6 +26,11 @@ class AcquireRequest:
             "inside": inside,
             "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
         }
+        # A block is interrupted this long before the next holder can start. The loss is reported at least as long
+        # before that, so a short stop timeout takes its time from the end of the lease.
+        self.margin_ms: int = min(keys["timeout_ms"] // 25, MARGIN_MAX_MS)
+        self.stop_timeout_ms: int = keys["stop_timeout_ms"]
+        self.lead_ms = max(0, 2 * self.margin_ms - self.stop_timeout_ms)
         self.is_once = keys["once"] is not None
         self.records_outcome = bool(keys.pop("record_outcome", False))
         # The agent treats these values like a missing key.

@@ -25,11 +25,12 @@ from ._event_pipe import open_event_pipe
 from ._exit import AgentEnds
 from ._flag import Flag
 from ._green import has_greenlets, raise_in_main_greenlet
-from ._handlers import is_from_handler
+from ._handlers import is_from_handler, reraise_if_from_handler
 from ._hello import await_hello
 from ._program import cannot_run, choose_program
 from ._request_pipe import RequestPipe
 from ._settings import Settings
+from ._signals import service_signals_blocked
 from ._variables import StartVariables
 
 Event = Dict[str, Any]
@@ -46,15 +47,20 @@ _decode = json.JSONDecoder().raw_decode
 
 def encode_keys(keys: Dict[str, Any]) -> bytes:
     """Returns the part of a request that follows `id` and `do`."""
-    return b"," + _encode(keys)[1:-1].encode() if keys else b""
+    try:
+        return b"," + _encode(keys)[1:-1].encode() if keys else b""
+    except UnicodeEncodeError as error:
+        reraise_if_from_handler()
+        raise Error("cannot send a string with the lone surrogate %r, because it is not valid Unicode; remove or "
+                    "escape it" % error.object[error.start], "bad_argument") from None
 
 
 def _request_line(number: int, do: str, keys: bytes) -> bytes:
     return b'{"id":%d,"do":"%b"%b,"warn_local":true}\n' % (number, do.encode(), keys)
 
 
-def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes], int, int, List[str]]:
-    """Returns the agent, the descriptors of its input and its output, and the variables that its servers depend on."""
+def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes], int, int, Event]:
+    """Returns the agent, the descriptors of its input and its output, and its first event."""
     require_clock()
     program = choose_program(settings)
     directory = None if settings is None else settings.start_directory()
@@ -76,9 +82,9 @@ def _start_process(settings: Optional[Settings]) -> Tuple[subprocess.Popen[bytes
         ours.callback(process.kill)
         theirs.close()
         os.set_blocking(events, False)
-        variables = await_hello(program.path, events)
+        hello = await_hello(program.path, events)
         ours.pop_all()
-    return process, requests, events, variables
+    return process, requests, events, hello
 
 
 class Agent:
@@ -90,7 +96,8 @@ class Agent:
         self.ended = False
         self.is_retired = False
         self._kill_at = math.inf
-        self.deadlines: Dict[int, int] = {}  # of the locks that are held, as told last
+        self.deadlines: Dict[int, int] = {}  # A held lock counts as lost at this time.
+        self.leads: Dict[int, int] = {}  # That is this many milliseconds before the end of its lease.
         self._why_overdue: Dict[int, str] = {}
         self.events_received = 0
         self._finished = threading.Event()
@@ -101,9 +108,11 @@ class Agent:
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
         self.variables = StartVariables() if settings is None else None
-        self._process, requests, events, names = _start_process(settings)
+        with service_signals_blocked():
+            self._process, requests, events, hello = _start_process(settings)
+        self.in_container = bool(hello.get("in_container"))
         if self.variables is not None:
-            self.variables.watch(names)
+            self.variables.watch(hello.get("variables", ()))
         self._output = open_event_pipe(events)
         self._input = RequestPipe(requests)
         self._thread = threading.Thread(target=self._listen, name="dex-lock agent", daemon=True)
@@ -153,6 +162,11 @@ class Agent:
             self.notify("remaining", lock=0)  # The agent refuses this immediately.
             self._pinged_at = events
 
+    def extend(self, number: int, end_of_lease: int) -> None:
+        known = self.deadlines.get(number)
+        if known is not None:
+            self.deadlines[number] = max(known, end_of_lease - self.leads.get(number, 0))
+
     def expects(self, number: int) -> bool:
         return number in self._told
 
@@ -165,6 +179,7 @@ class Agent:
         self._told.pop(number, None)
         self._may_expire.discard(number)
         self.deadlines.pop(number, None)
+        self.leads.pop(number, None)
         self._why_overdue.pop(number, None)
 
     def retire(self) -> bool:
@@ -199,6 +214,10 @@ class Agent:
         if not hasattr(sys, "last_value") or hasattr(sys, "ps1"):  # An uncaught exception is a crash.
             self.notify("exiting")
         return self._input.detach, self._output.fd, self._process.pid
+
+    def command_to_outlive(self, agents: List[Agent]) -> List[str]:
+        program: Any = self._process.args
+        return [*program, "--outlive", ",".join([str(agent._process.pid) for agent in agents])]
 
     def _listen(self) -> None:
         try:
@@ -264,7 +283,7 @@ class Agent:
         if not data.startswith(b'{"event":"held","id":%d,' % number) or data.find(b"\n") != len(data) - 1:
             return False
         event = _decode(data.decode())[0]
-        deadline = self.deadlines.setdefault(number, event["deadline_ms"] or 0)
+        deadline = self.deadlines.setdefault(number, self._first_deadline(number, event))
         told(event)
         return self._look_at <= deadline
 
@@ -274,29 +293,33 @@ class Agent:
         number = event.get("id", 0)
         if kind == "renewed":
             for lock, deadline in event["deadlines"]:
-                if lock in self.deadlines:
-                    self.deadlines[lock] = deadline
-                    self._why_overdue.pop(lock, None)
+                self.extend(lock, deadline)
+                self._why_overdue.pop(lock, None)
         elif kind == "overdue" and event["lock"] in self.deadlines:
             self._why_overdue[event["lock"]] = event["why"]
         elif kind == "held":
-            deadline = event["deadline_ms"] or 0
+            deadline = self._first_deadline(number, event)
             if number in self._told:
                 self.deadlines.setdefault(number, deadline)
             self._look_at = min(self._look_at, deadline)
         elif kind == "lost":
-            self.deadlines.pop(number, None)
+            event["deadline_ms"] = self.deadlines.pop(number, 0)
         told = self._told.get(number)
         if told is not None:
             _tell(told, event)
 
+    def _first_deadline(self, number: int, held: Event) -> int:
+        """A lock that was handed over has a short lease until its first renewal, so the full lead could exceed it."""
+        return int(held["deadline_ms"] or 0) - min(self.leads.get(number, 0), int(held.get("remaining_ms", 0)) // 10)
+
     def _on_end(self) -> None:
         self.ended = True
+        deadlines = self.deadlines.copy()
         self.deadlines.clear()
         for number in list(self._told):
             told = self._told.pop(number, None)
             if told is not None:
-                _tell(told, self._end_event())
+                _tell(told, {**self._end_event(), "deadline_ms": deadlines.get(number, 0)})
         self._output.stop_sharing()
         with contextlib.suppress(OSError):  # The program may have closed all its descriptors.
             self._input.close()

@@ -1,117 +1,103 @@
-"""Support for AnyIO's thread pool, in which FastAPI and Starlette run the synchronous parts of a request.
+"""Keeps AnyIO's thread pool working while its jobs use locks. FastAPI runs synchronous dependencies there.
 
-Each dependency runs as two jobs and the endpoint as another one, on any threads. The jobs that one asyncio task runs
-one after another therefore count as one thread. AnyIO has no interface that names a job's task, so this module reads
-the job's future from the worker's frame.
+Waiters could take every thread, although the holder's request needs one for its endpoint. And FastAPI never exits the
+dependency of a canceled request, so its block ends only when the generator is freed.
 """
 
 from __future__ import annotations
 
+import gc
 import importlib
+import math
 import sys
-import threading
-import weakref
-from typing import Any, List, Optional
+import time
+from typing import TYPE_CHECKING, Any, Dict, List
 
+from ._handlers import reraise_if_from_handler
 from ._lazy import asyncio
 
-BACKEND = "anyio._backends._asyncio"
-# The pool gets another thread once a job has waited this long for a lock.
-SPARE_THREAD_DELAY = 0.1  # seconds
+if TYPE_CHECKING:
+    from ._claim import Claim
+
+CHECK_PERIOD = 0.1  # seconds
+FLUSH_PERIOD = 1.0  # seconds
+COLLECTION_PERIOD = 10.0  # seconds
+
+_pools: Dict[object, _Pool] = {}  # The key is the pool's limiter, of which each event loop has one.
 
 
-class JobSeries:
-    """The jobs of one task that have used a lock. The task and the futures of these jobs refer to their series.
-
-    A task starts a new series if it has abandoned a job that is still running.
-    """
-
-    def __init__(self, previous: Optional[JobSeries]) -> None:
-        self._earlier = [weakref.ref(series) for series in ([previous, *previous.earlier()] if previous else [])]
-
-    def earlier(self) -> List[JobSeries]:
-        """Returns the task's earlier series that are still in use, newest first."""
-        return [series for series in [reference() for reference in self._earlier] if series is not None]
-
-    def add(self, job: Any) -> None:
-        """The job must call this on its own thread."""
-        self.latest = weakref.ref(job)
-        self._worker = threading.current_thread()
-        self._idle_since = getattr(self._worker, "idle_since", None)  # AnyIO replaces this object after each job.
-
-    def is_abandoned(self) -> bool:
-        """Returns True if the task has stopped waiting for a job that is still running."""
-        job = self.latest()
-        return (job is not None and job.cancelled() and self._worker.is_alive()
-                and getattr(self._worker, "idle_since", None) is self._idle_since)
-
-
-def _current_job() -> Any:
-    """Returns the future of the job that this thread is running for AnyIO, or None."""
-    if BACKEND not in sys.modules or type(threading.current_thread()).__module__ != BACKEND:
-        return None
-    frame = sys._getframe()
-    while frame.f_back is not None:
-        frame = frame.f_back
-        if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == BACKEND:
-            variables = frame.f_locals
-            job = variables.get("future")
-            if isinstance(variables, dict):  # Before Python 3.13, this is a copy that would keep the job alive.
-                variables.clear()
-            return job
-    return None
-
-
-def _task_of(job: Any) -> Optional[object]:
-    """Returns the task that waits for the job, or None if that task has been canceled."""
-    running = asyncio.current_task(job.get_loop())  # The task runs until it has added its callback to the future.
-    callbacks = list(job._callbacks or ())
-    if job.cancelled():
-        return None
-    return getattr(callbacks[0][0], "__self__", None) if callbacks else running
-
-
-def current_series() -> Optional[JobSeries]:
-    """Returns the object that stands for the calling thread in AnyIO's pool, or None on any other thread."""
-    job = _current_job()
-    series: Optional[JobSeries] = getattr(job, "_dexlock_series", None)
-    if job is None or series is not None:
-        return series
-    task = _task_of(job)
-    series = getattr(task, "_dexlock_series", None)
-    if series is None or series.is_abandoned():
-        series = JobSeries(series)
-    series.add(job)
-    for part in job, task or job:
-        setattr(part, "_dexlock_series", series)
-    return series
-
-
-def is_used_by_abandoned_job(owner: object) -> bool:
-    """Returns True if `owner` is an earlier series of the caller's task, and an abandoned job may be using its lock."""
-    caller = current_series() if isinstance(owner, JobSeries) else None
-    earlier: List[Any] = [] if caller is None else caller.earlier()
-    return owner in earlier and any([series.is_abandoned() for series in earlier[:earlier.index(owner) + 1]])
-
-
-def request_spare_thread(thread: object) -> Any:
-    """Enlarges the pool while a job waits for a lock. Returns None, or a future that the job must cancel afterward.
-
-    Otherwise, waiters could occupy all threads while the holder's request needs one to run its endpoint.
-    """
-    job = thread.latest() if isinstance(thread, JobSeries) else None
-    return None if job is None or job.done() else asyncio.run_coroutine_threadsafe(_add_thread(), job.get_loop())
-
-
-async def _add_thread() -> None:
-    await asyncio.sleep(SPARE_THREAD_DELAY)
-    limiter = getattr(importlib.import_module("anyio.to_thread"), "current_default_thread_limiter")()
-    limiter.total_tokens += 1
+def announce_to_pool(claim: Claim) -> bool:
+    """Returns False if the caller is not a job of AnyIO's pool."""
+    if "anyio" not in sys.modules or claim.owner.task is not None or claim.owner.is_main_thread:
+        return False
+    from_thread: Any = importlib.import_module("anyio.from_thread")
     try:
-        # AnyIO 3 leaves the task that it has just admitted in its queue, where that entry would block later tasks.
-        queue = getattr(limiter, "_wait_queue", {})
-        for task in [task for task, admitted in queue.items() if admitted.is_set()]:
-            del queue[task]
-        await asyncio.Event().wait()
-    finally:
-        limiter.total_tokens -= 1
+        from_thread.run(_add_claim, claim)
+    except RuntimeError:
+        reraise_if_from_handler()
+        return False
+    return True
+
+
+async def _add_claim(claim: Claim) -> None:
+    importlib.import_module("anyio.to_thread")
+    anyio: Any = sys.modules["anyio"]
+    limiter = anyio.to_thread.current_default_thread_limiter()
+    if limiter not in _pools:
+        _pools[limiter] = _Pool(anyio, limiter)
+    _pools[limiter].claims[claim] = time.monotonic()
+
+
+class _Pool:
+    """Runs on the event loop for as long as the pool's jobs have claims."""
+
+    def __init__(self, anyio: Any, limiter: Any) -> None:
+        self.claims: Dict[Claim, float] = {}  # The value is the last time at which the claim was not held.
+        self._anyio = anyio
+        self._limiter = limiter
+        self._limit = self._last_total = limiter.total_tokens
+        self._flushed_at = self._collected_at = 0.0
+        try:
+            self._task = asyncio.get_running_loop().create_task(self._supervise())
+        except RuntimeError:
+            sys.modules["trio"].lowlevel.spawn_system_task(self._supervise)
+
+    async def _supervise(self) -> None:
+        try:
+            while self.claims or self._last_total != self._limit:
+                await self._anyio.sleep(CHECK_PERIOD)
+                now = time.monotonic()
+                self.claims = {claim: since if claim.is_held else now for claim, since in self.claims.items()
+                               if claim.scopes and (claim.owner.is_in_generator or not claim.is_held)}
+                self._resize(sum([not claim.is_held for claim in self.claims]))
+                await self._free_dropped_generators([now - since for since in self.claims.values()], now)
+        finally:
+            del _pools[self._limiter]
+
+    def _resize(self, waiters: int) -> None:
+        """Adds a thread for each waiter.
+
+        If AnyIO 3 raises a limit while jobs are queued, it leaves their entries in the queue, where they block later
+        jobs until the earlier ones have ended. A pool that is starving therefore has no limit until its queue is empty.
+        """
+        state = self._limiter.statistics()
+        if state.total_tokens != self._last_total:  # The program has set a new limit.
+            self._limit = state.total_tokens
+        is_starving = state.borrowed_tokens - waiters < min(waiters, self._limit)
+        if not state.tasks_waiting:
+            self._limiter.total_tokens = self._limit + waiters
+        elif is_starving or state.total_tokens == math.inf:
+            self._limiter.total_tokens = 1
+            self._limiter.total_tokens = math.inf
+        self._last_total = self._limiter.total_tokens
+
+    async def _free_dropped_generators(self, ages: List[float], now: float) -> None:
+        """An idle worker may refer to its last job, and an idle program never collects its reference cycles."""
+        age = max(ages, default=0)
+        if min(age, now - self._flushed_at) >= FLUSH_PERIOD:
+            self._flushed_at = now
+            collects = min(age, now - self._collected_at) >= COLLECTION_PERIOD
+            if collects:
+                self._collected_at = now
+            await self._anyio.to_thread.run_sync(gc.collect if collects else int,
+                                                 limiter=self._anyio.CapacityLimiter(1))

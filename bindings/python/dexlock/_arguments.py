@@ -15,6 +15,7 @@ import warnings
 from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple, TypeVar, Union
 
 from ._errors import Error
+from ._handlers import reraise_if_from_handler
 
 Callback = TypeVar("Callback", bound=Callable[..., object])
 Names = Union[str, Iterable[str]]
@@ -110,12 +111,22 @@ def key_or_default(key: Optional[str]) -> Optional[str]:
 
 
 def callback(argument: str, value: Optional[Callback], may_be_async: bool = False) -> Optional[Callback]:
-    if value is not None and not callable(value):
-        warn("%s is ignored because %r is not callable" % (argument, value))
+    if value is None:
         return None
-    if inspect.iscoroutinefunction(value) and not may_be_async:
-        warn("%s is ignored because it would never be awaited; pass a plain function" % argument)
-        return None
+    if not callable(value):
+        raise TypeError("%s must be a function, not %r" % (argument, value))
+    for function in value, type(value).__call__:
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError("%s is a generator, so its body would never run; pass a function without yield" % argument)
+        if inspect.iscoroutinefunction(function) and not may_be_async:
+            raise TypeError("%s would never be awaited; pass a plain function" % argument)
+    try:
+        inspect.signature(value, follow_wrapped=False).bind(None)
+    except ValueError:  # Some built-in functions have no signature.
+        reraise_if_from_handler()
+    except TypeError as error:
+        reraise_if_from_handler()
+        raise TypeError("%s must accept one argument: %s" % (argument, error)) from None
     return value
 
 

@@ -11,16 +11,16 @@ from typing import Any, Awaitable, Callable, Optional, Set, Type, TypeVar
 
 from . import _arguments
 from ._calls import AsyncFlag, call_soon, wait_for_async
-from ._claim import Claim, Scope, anchored, scope_of_block
+from ._claim import Claim, Scope, anchored, scope_of_block, scope_of_call
 from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold
 from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
-from ._outcome import has_left_thread_running, has_succeeded
 from ._run import Command, Run
 from ._turns import Turns
+from ._work import TaskWork
 
 Function = TypeVar("Function", bound=Callable[..., Awaitable[Any]])
 
@@ -30,6 +30,7 @@ _callback_tasks: Set[asyncio.Future[Any]] = set()  # The event loop keeps only w
 class AsyncLock(LockBase):
     """A Lock for asyncio. If the lock is lost, `async with` cancels the task and raises Lost.
 
+    After a cancellation, the lock stays held until the threads and child processes that the block started have ended.
     Tasks that share one object take turns. The event loop calls `on_lost` and `on_wanted`, which may be coroutine
     functions. `on_wait` is called on another thread.
     """
@@ -58,7 +59,7 @@ class AsyncLock(LockBase):
 
         `wait` overrides the lock's own. `timeout` is another name for it.
         """
-        scope = Scope()
+        scope = scope_of_call()
         try:
             with Guard(scope.undo):
                 await self._take(scope, _arguments.wait_of_call(blocking, wait, timeout, self.wait))
@@ -123,7 +124,8 @@ class AsyncLock(LockBase):
         try:
             with Guard(scope.undo):
                 hold = await self._take(scope, self.wait)
-            hold.is_in_block = hold.may_leave_thread = True
+            hold.work = TaskWork()
+            hold.is_in_block = True
             self._task = asyncio.current_task()
             if self._lost is not None and self._lost.is_set():
                 self._cancel_task()
@@ -144,15 +146,11 @@ class AsyncLock(LockBase):
                 cancelled_by_loss = task.uncancel() == 0  # type: ignore[union-attr]
             hold = scope.last_hold()
             if hold is not None:
-                hold.may_leave_thread = has_left_thread_running(error)
                 hold.note_outcome(error)
-            if hold is not None and hold.may_leave_thread:
-                self._abandon(scope, hold)
-            else:
-                await self.release()
+            await self.release()
         except BaseException as failure:
             (scope or self._scope_to_end()).end()
-            if (not isinstance(failure, Error) or has_succeeded(error)
+            if (not isinstance(failure, Error) or error is None
                     or (cancelled_by_loss and kind is asyncio.CancelledError)):
                 raise
             reraise_if_from_handler()
@@ -186,12 +184,6 @@ class AsyncLock(LockBase):
         self._task = None
         self._has_cancelled = False
 
-    def _abandon(self, scope: Scope, hold: Hold) -> None:
-        hold.abandon()
-        scope.end()
-        if hold.loss:
-            raise Lost("the lock was lost: " + hold.loss)
-
     def _cancel_task(self) -> None:
         if self._task is not None and not self._has_cancelled and self._hold is not None:
             self._has_cancelled = True
@@ -205,10 +197,10 @@ class AsyncLock(LockBase):
         woken = AsyncFlag()
         claim = Claim(scope, self._turns, woken.set)
         wait = _arguments.wait_seconds(wait)
-        waits_for_itself = self._waits_for_itself(wait, claim.owner, blocks_thread=False)
+        waits_for_itself = self._waits_for_itself(wait, blocks_thread=False)
         wait = SELF_WAIT if waits_for_itself else wait
         holder = self._claim
-        if holder is not None and holder.owner == claim.owner:
+        if holder is not None and holder.owner.is_caller():
             raise RuntimeError("this task already holds the lock through this object: " + self.name)
         began = time.monotonic()
         try:
@@ -225,6 +217,7 @@ class AsyncLock(LockBase):
         return hold
 
     async def _ask(self, claim: Claim, wait: Optional[float]) -> Hold:
+        agent = await self._connection.agent_async()
         loop = asyncio.get_running_loop()
         settled = AsyncFlag()
         lost = self._lost = asyncio.Event()
@@ -238,9 +231,9 @@ class AsyncLock(LockBase):
             if self._on_lost is not None:
                 _run_callback(self._on_lost, why)
 
-        hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set,
-                                 lambda why: call_soon(loop, on_loss, why), self._on_wait)
-        hold.begin(self._request(wait, claim.owner, blocks_thread=False))
+        hold = claim.hold = Hold(agent, claim.scopes, settled.set,
+                                 lambda ended: call_soon(loop, on_loss, ended.loss), self._on_wait)
+        hold.begin(self._request(wait, blocks_thread=False))
         await wait_for_async(settled, hold.agent, wait)
         hold.granted()
         if self._decorator is not None:
@@ -250,7 +243,7 @@ class AsyncLock(LockBase):
 
 def _run_callback(callback: Callable[[Any], object], argument: object) -> None:
     result = callback(argument)
-    if inspect.iscoroutine(result):
+    if inspect.isawaitable(result):
         task = asyncio.ensure_future(result)
         _callback_tasks.add(task)
         task.add_done_callback(_callback_tasks.discard)

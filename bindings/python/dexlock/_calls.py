@@ -12,6 +12,7 @@ from ._errors import Error
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
 from ._lazy import asyncio
+from ._threads import start_thread
 
 USUAL_ANSWER_TIME = 5.0  # seconds
 PING_PERIOD = 0.25  # seconds
@@ -93,14 +94,42 @@ async def wait_for_async(answered: AsyncFlag, agent: Agent, expected: Optional[f
         watchdog.check()
 
 
+async def call_on_thread(function: Callable[[], object]) -> None:
+    """The event loop's executor is not used, because its threads may all be waiting for the caller."""
+    finished = AsyncFlag()
+    errors: List[BaseException] = []
+
+    def run() -> None:
+        try:
+            function()
+        except BaseException as error:
+            errors.append(error)
+        finished.set()
+
+    start_thread("dex-lock call", run)
+    await finished.wait(None)
+    if errors:
+        raise errors.pop()
+
+
 def _collector(agent: Agent, number: int, answers: List[Event], wake: Callable[[], None]) -> Callable[[Event], None]:
-    """Returns a callback that stores the answer and closes the request."""
+    """Returns a callback that stores the answer and closes the request.
+
+    A release that waits for children ends the caller's wait. It stays open, so that the agent is not retired.
+    """
     def on_event(event: Event) -> None:
         answers.append(event)
-        agent.forget(number)
+        if event["event"] != "waiting":
+            agent.forget(number)
         wake()
 
     return on_event
+
+
+def send(agent: Agent, do: str, **keys: Any) -> None:
+    """Sends a request without waiting. The agent is kept until it has replied."""
+    number = agent.new_id()
+    agent.ask(number, do, _collector(agent, number, [], lambda: None), **keys)
 
 
 def call(agent: Agent, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any) -> Event:

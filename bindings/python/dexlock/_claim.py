@@ -3,25 +3,20 @@
 from __future__ import annotations
 
 import datetime
-import dis
 import functools
 import inspect
 import sys
 import threading
 import weakref
-from typing import Any, Callable, Dict, Optional, Tuple, TypeVar
+from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 from ._cleanup import reference_to, run_to_end, unwatch, watch
+from ._frames import WITH_INSTRUCTIONS
 from ._hold import Hold
-from ._owners import current_owner
+from ._owners import Owner
 from ._turns import Turn, Turns
 
 Method = TypeVar("Method", bound=Callable[..., Any])
-
-# A `with` statement looks up its methods with one of these instructions, depending on the version of CPython. Other
-# interpreters do not count references, so their statements cannot be anchors.
-_WITH_INSTRUCTIONS = {dis.opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL")
-                      if sys.implementation.name == "cpython"}
 
 
 class Claim(Turn):
@@ -31,26 +26,29 @@ class Claim(Turn):
     """
 
     def __init__(self, scope: Scope, turns: Turns, wake: Callable[[], None]) -> None:
-        super().__init__(current_owner(), wake)
-        self.scopes = {scope: None}
+        super().__init__(wake)
+        self.owner = scope.owner
+        self.scopes = {scope: scope.owner}
         self.exiting: Dict[int, Scope] = {}  # These are the scopes whose `with` blocks are ending, by thread.
         self.hold: Optional[Hold] = None
         self.is_held = False
-        self.on_release: Optional[Callable[[], object]] = None
+        self.on_release: List[Callable[[], object]] = []
         self._turns = turns
         scope.claim = self
 
-    def next_to_end(self) -> Scope:
+    def exiting_scope(self) -> Optional[Scope]:
+        """Returns the scope whose `with` block is ending on the calling thread."""
         exiting = self.exiting.get(threading.get_ident())
-        if exiting is not None and exiting in self.scopes:
-            return exiting
+        return exiting if exiting in self.scopes else None
+
+    def next_to_end(self) -> Scope:
         scopes = list(self.scopes)
-        return scopes[-1] if scopes else Scope()
+        return self.exiting_scope() or (scopes[-1] if scopes else Scope())
 
     def mark_released(self) -> None:
         self.is_held = False
-        if self.on_release is not None:
-            self.on_release()
+        for callback in self.on_release:
+            callback()
 
     def leave(self, scope: Scope) -> None:
         self.scopes.pop(scope, None)
@@ -65,14 +63,16 @@ class Claim(Turn):
 class Scope:
     """The time from the start of an acquisition to the end of its release. Both ways to end it can be repeated."""
 
+    owner: Owner  # This is set when the acquisition starts.
     claim: Optional[Claim] = None
     anchor: Optional[weakref.ref[Any]] = None  # Only the scope of a `with` statement has an anchor.
+    is_block = False  # The acquisition is a call of __enter__().
     is_nested = False
 
     def nest_in(self, claim: Claim) -> None:
         self.is_nested = True
         self.claim = claim
-        claim.scopes[self] = None
+        claim.scopes[self] = self.owner
 
     def last_hold(self) -> Optional[Hold]:
         """Returns the hold if it ends with this scope."""
@@ -97,10 +97,19 @@ class Scope:
 _entering: Dict[Tuple[int, int], Tuple[Scope, object]] = {}
 
 
+def scope_of_call() -> Scope:
+    """Returns the scope for a call of acquire()."""
+    scope = Scope()
+    scope.owner = Owner(sys._getframe(1).f_back, is_statement=False)
+    return scope
+
+
 def scope_of_block(lock: object) -> Scope:
     """Returns the scope for a call of __enter__(). If a `with` statement made the call, the scope cannot outlive it."""
     entry = _entering.pop((id(sys._getframe(1).f_back), id(lock)), None)
     scope = Scope() if entry is None else entry[0]
+    scope.owner = Owner(sys._getframe(1).f_back, is_statement=entry is not None)
+    scope.is_block = True
     if scope.anchor is not None:
         watch(scope.anchor, scope.end)
     return scope
@@ -119,7 +128,7 @@ class _AnchoredExit:
 
     def __get__(self, lock: object, kind: Optional[type] = None) -> Any:
         caller = sys._getframe().f_back
-        if lock is None or caller is None or caller.f_code.co_code[caller.f_lasti] not in _WITH_INSTRUCTIONS:
+        if lock is None or caller is None or caller.f_code.co_code[caller.f_lasti] not in WITH_INSTRUCTIONS:
             return self._method.__get__(lock, kind)
         scope = Scope()
         anchor = functools.partial(self._call, scope, self._method, lock)

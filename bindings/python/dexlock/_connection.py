@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import atexit
 import collections
+import contextlib
 import functools
 import operator
 import os
+import signal
 import sys
 import threading
 import time
@@ -18,9 +20,12 @@ import weakref
 from typing import Any, Callable, Deque, Dict, List, Optional
 
 from ._agent import Agent, closed_error
+from ._calls import call_on_thread
 from ._cleanup import run_due_cleanups
 from ._exit import RELEASE_LIMIT, release_when_finalized
+from ._lazy import asyncio
 from ._settings import Settings
+from ._signals import handle_if_unused, is_handled_by
 from ._threads import call_shielded
 
 LINGER = 1.0  # An agent waits this many seconds for the next client of a program that creates one for each request.
@@ -33,6 +38,7 @@ class Connection:
         self.options = options
         self.settings = None if options is None else options.with_inherited()
         self.is_closed = False
+        self._starting: Any = None, None  # These are an event loop and the lock of its tasks.
 
     def __reduce__(self) -> Any:
         """Inherited variables are left out, because they belong to this host."""
@@ -48,18 +54,40 @@ class Connection:
     def agent(self) -> Agent:
         """Returns the agent for a new request. It is started if there is none."""
         self.require_open()
-        running = _current.get(self.settings)
-        if running is None or running.ended or running.program != os.getpid() or id(self) not in running.users:
-            return call_shielded(self._join)
-        if running.variables is not None:
+        running = self._joined_agent()
+        if running is None:
+            running = call_shielded(self._join)
+        elif running.variables is not None:
             running.variables.check()
+        if running.in_container and threading.get_ident() == threading.main_thread().ident:
+            if os.getpid() != 1:
+                handle_if_unused(signal.SIGTERM, _on_sigterm)
+            running.in_container = False  # Once is enough.
         return running
+
+    async def agent_async(self) -> Agent:
+        """Does the same without blocking the event loop while an agent starts."""
+        if self._joined_agent() is None:
+            self.require_open()
+            loop, starting = self._starting
+            if loop is not asyncio.get_running_loop():
+                loop, starting = self._starting = asyncio.get_running_loop(), asyncio.Lock()
+            async with starting:  # Thousands of tasks must not start a thread each.
+                if self._joined_agent() is None:
+                    await call_on_thread(self._join)
+        return self.agent()
 
     def close(self) -> None:
         self.is_closed = True
         if not sys.is_finalizing():  # A new thread would never run.
             run_due_cleanups()
             call_shielded(self._leave)
+
+    def _joined_agent(self) -> Optional[Agent]:
+        running = _current.get(self.settings)
+        if running is None or running.ended or running.program != os.getpid() or id(self) not in running.users:
+            return None
+        return running
 
     def _join(self) -> Agent:
         with _mutexes[os.getpid()]:
@@ -157,7 +185,25 @@ def _drop_former_agents() -> None:
             del _current[agent.settings]
 
 
+def _on_sigterm(number: int, frame: object) -> None:
+    """Delays the program's death until its agents have ended, because a container's init would kill them with it.
+
+    The exec ends all threads and closes the agents' pipes, and the new program then dies of SIGTERM.
+    """
+    if not is_handled_by(number, _on_sigterm):  # The program's own handler has called the one that it replaced.
+        return
+    signal.signal(number, signal.SIG_DFL)
+    own = [agent for agent in _started if agent.program == os.getpid() and not agent.ended]
+    if own:
+        command = own[0].command_to_outlive(own)
+        with contextlib.suppress(OSError):
+            os.execvp(command[0], command)
+    os.kill(os.getpid(), number)
+
+
 def _after_fork_in_child() -> None:
+    if is_handled_by(signal.SIGTERM, _on_sigterm):
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
     _mutexes.clear()
     for agent in _started:
         agent.on_fork_in_child()

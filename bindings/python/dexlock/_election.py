@@ -47,7 +47,7 @@ class ElectionCalls(Connected):
 
     async def observe_async(self, name: str) -> AsyncGenerator[Optional[Leader], None]:
         """observe() for asyncio."""
-        asked = self._connection.agent()
+        asked = await self._connection.agent_async()
         number = asked.new_id()
         loop = asyncio.get_running_loop()
         events: asyncio.Queue[Event] = asyncio.Queue()

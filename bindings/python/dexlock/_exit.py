@@ -15,6 +15,8 @@ from ._green import blocking_sleep
 RELEASE_LIMIT = 2.0  # seconds
 # An agent without locks exits promptly, unless a forked child keeps its input open.
 IDLE_LIMIT = 0.5  # seconds
+# An agent that has closed its output but keeps running is waiting for children, which may end only with this program.
+REAP_LIMIT = 0.2  # seconds
 POLL_PERIOD = 0.002  # seconds
 
 # These are a function that gives up the descriptor of an agent's input, the descriptor of its output, and its ID.
@@ -32,6 +34,7 @@ class _FinalRelease:
         self._read = posix.read
         self._sleep = blocking_sleep()
         self._polls = int(limit / POLL_PERIOD)
+        self._reap_polls = int(REAP_LIMIT / POLL_PERIOD)
         self._period = POLL_PERIOD
         self._no_data = BlockingIOError
         self._failure = OSError
@@ -51,13 +54,16 @@ class _FinalRelease:
 
     def _reap(self, output: int, pid: int) -> None:
         try:
-            while not (self._agent_has_exited(output) and self._waitpid(pid, self._no_hang)[0]) and self._polls > 0:
+            while not self._has_ended(output) and self._polls > 0:
                 self._polls -= 1
+                self._sleep(self._period)
+            while not self._waitpid(pid, self._no_hang)[0] and self._reap_polls > 0:
+                self._reap_polls -= 1
                 self._sleep(self._period)
         except self._failure:
             pass  # The program has closed the descriptors or reaped the agent itself.
 
-    def _agent_has_exited(self, output: int) -> bool:
+    def _has_ended(self, output: int) -> bool:
         try:
             return not self._read(output, 65536)
         except self._no_data:

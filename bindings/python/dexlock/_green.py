@@ -36,14 +36,20 @@ def current_thread() -> object:
     return greenlet.getcurrent() if greenlet is not None and _patcher() else threading.current_thread()
 
 
-def raise_in_main_greenlet(error: BaseException) -> None:
-    """Raises the error in the program's main greenlet once the calling greenlet waits."""
+def _hub() -> Any:
+    return getattr(importlib.import_module("gevent" if _patcher() == "gevent" else "eventlet.hubs"), "get_hub")()
+
+
+def call_in_hub(function: Callable[..., object], *arguments: object) -> None:
+    """Calls the function once the calling greenlet waits. Only there may it switch to another greenlet."""
     if _patcher() == "gevent":
-        hub = getattr(importlib.import_module("gevent"), "get_hub")()
-        hub.loop.run_callback(hub.parent.throw, error)
+        _hub().loop.run_callback(function, *arguments)
     else:
-        hub = getattr(importlib.import_module("eventlet.hubs"), "get_hub")()
-        hub.schedule_call_global(0, hub.greenlet.parent.throw, error)
+        _hub().schedule_call_global(0, function, *arguments)
+
+
+def raise_in_main_greenlet(error: BaseException) -> None:
+    call_in_hub((_hub() if _patcher() == "gevent" else _hub().greenlet).parent.throw, error)
 
 
 def ready_waiter() -> WaitReady:

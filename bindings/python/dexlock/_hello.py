@@ -9,18 +9,18 @@ import json
 import posix  # eventlet makes os.read() wait.
 import re
 import time
-from typing import List
+from typing import Any, Dict
 
 from ._errors import Error
 from ._event_pipe import READ_BYTES
 from ._green import ready_waiter
 from ._program import PROBE_LIMIT, PROTOCOL
 
-OLDEST_VERSION = (0, 8, 0)
+OLDEST_VERSION = (0, 9, 0)
 
 
-def await_hello(path: str, events: int) -> List[str]:
-    """Returns the names of the variables that the agent's servers depend on, or raises Error if it is unusable."""
+def await_hello(path: str, events: int) -> Dict[str, Any]:
+    """Returns the event, or raises Error if the agent is unusable."""
     line = _first_line(path, events)
     try:
         hello = json.loads(line)
@@ -31,9 +31,9 @@ def await_hello(path: str, events: int) -> List[str]:
     if protocol != PROTOCOL:
         raise Error("%s agent uses protocol %s, not %d; upgrade dex-lock or this package" % (path, protocol, PROTOCOL))
     if tuple(map(int, re.findall("[0-9]+", version))) < OLDEST_VERSION:
-        raise Error("%s has version %s, but this package needs 0.8.0 or later; upgrade that program as "
+        raise Error("%s has version %s, but this package needs 0.9.0 or later; upgrade that program as "
                     "docs/upgrading.md describes" % (path, version), "bad_config")
-    return list(hello.get("variables", ()))
+    return dict(hello)
 
 
 def _first_line(path: str, events: int) -> bytes:

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import os
 import queue
+import sys
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from . import _owners
 from ._acquire_request import AcquireRequest
 from ._agent import Agent, Event, encode_keys
 from ._arguments import warn
-from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, wait_for
+from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, send, wait_for
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
-from ._outcome import failure_status, has_succeeded, is_clean_exit, is_interruption
-from ._threads import call_shielded
+from ._outcome import failure_status, is_interruption
+from ._threads import call_shielded, start_thread
+from ._work import Work
 
 ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
 
@@ -47,8 +49,8 @@ class Wanted(NamedTuple):
 class Hold:
     """The functions are called on the agent's thread, where nobody may wait."""
 
-    def __init__(self, agent: Agent, owner: _owners.Owner, settled: Callable[[], None], lost: Callable[[str], None],
-                 waiting: Optional[Callable[[str], object]]) -> None:
+    def __init__(self, agent: Agent, scopes: _owners.Scopes, settled: Callable[[], None],
+                 lost: Callable[[Hold], None], waiting: Optional[Callable[[str], object]]) -> None:
         self.agent = agent
         self.process = agent.program
         self.token = 0
@@ -60,13 +62,16 @@ class Hold:
         self._unheard: queue.SimpleQueue[Wanted] = queue.SimpleQueue()
         self._on_wanted: Optional[Callable[[Wanted], None]] = None
         self.job_done = False
-        self.interrupted = False  # A signal has ended the work, and may have left its children running.
+        self.interrupted = False  # The work was cut short, and may have left threads or children running.
         self.seen_expired = False  # The latest time that the work checked, the lease had expired.
         self.is_in_use = False  # The work may have started.
         self.is_in_block = False  # The outcome of a `with` block is not known yet.
-        self.may_leave_thread = False  # A canceled task may have left a thread that still works under the lock.
-        self._is_abandoned = False
-        self._owner = owner
+        self.is_loss_noticed = False  # The program is stopping by itself, so it must not be interrupted.
+        self.stop_at = 0  # After a loss, the block is interrupted at this time.
+        self.work: Optional[Work] = None  # This finds the block's threads.
+        self._is_deferred = False  # A thread releases the lock when the work has ended.
+        self._scopes = scopes
+        self._first_expiry = 0
         self._is_job = False
         self._is_once = False
         self._records_outcome = False
@@ -77,6 +82,8 @@ class Hold:
         self._waiting = waiting
 
     def begin(self, request: AcquireRequest) -> None:
+        self._request = request
+        self.agent.leads[self._number] = request.lead_ms
         self._is_once = request.is_once
         self._records_outcome = request.records_outcome
         self._is_job = request.is_once or request.records_outcome
@@ -93,15 +100,9 @@ class Hold:
 
     def give_up(self) -> None:
         """Ends whatever an exception has left of the request, without waiting. This can be repeated."""
-        if self.agent.expects(self._number):
-            if not self.is_in_use:
-                self.agent.notify("cancel", request=self._number)
-            elif self._is_abandoned or (self.may_leave_thread and _owners.is_any_pool_job_running()):
-                self.abandon()
-            else:
-                self.interrupted = self.interrupted or self.is_in_block
-                self.agent.notify("release", lock=self._number, **self._release_keys())
-        self.forget()
+        self.interrupted = self.interrupted or self.is_in_block
+        if not (self.is_in_use and self._defer_release()):
+            self._end_request()
 
     def remaining(self) -> float:
         """Never too much, but for what it was renewed since the agent told last."""
@@ -116,8 +117,8 @@ class Hold:
 
     def learn(self, event: Event) -> None:
         """`remaining`, as the agent has told it."""
-        if event.get("deadline_ms") is not None and self._number in self.agent.deadlines:
-            self.agent.deadlines[self._number] = max(event["deadline_ms"], self.agent.deadlines.get(self._number, 0))
+        if event.get("deadline_ms") is not None:
+            self.agent.extend(self._number, event["deadline_ms"])
 
     def why_not_held(self) -> str:
         if self.process != os.getpid():
@@ -129,7 +130,7 @@ class Hold:
         if self.refusal is not None:
             self.forget()
             raise self.refusal
-        _owners.register(self, self._owner, [(self.agent.settings, name) for name in self.tokens])
+        _owners.register(self, self._scopes, [(self.agent.settings, name) for name in self.tokens])
         if self.loss:
             _owners.unregister(self)
         return self
@@ -138,32 +139,45 @@ class Hold:
         left = self.remaining()
         return left > 0 and left >= need
 
+    def note_checked(self, left: float, need: float = 0) -> None:
+        self.seen_expired = left <= 0
+        self.is_loss_noticed = left <= 0 or left < need
+
     def require(self, need: float) -> None:
         left = self.remaining()
-        self.seen_expired = left <= 0
+        self.note_checked(left, need)
         if left <= 0:
             raise Lost("the lock is lost: " + self.why_not_held())
         if left < need:
             raise Lost("the lease has only %.3f s left" % left)
 
     def call(self, do: str, **keys: Any) -> Event:
-        return call(self.agent, do, lock=self._number, **keys)
+        try:
+            return call(self.agent, do, lock=self._number, **keys)
+        except Lost:
+            self.is_loss_noticed = True
+            raise
 
     async def call_async(self, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any) -> Event:
         return await call_async(self.agent, do, expected, lock=self._number, **keys)
 
     def note_outcome(self, error: Optional[BaseException]) -> None:
         """`error` is the exception that leaves the `with` block, if there is one."""
-        if has_succeeded(error):
+        if self.work is not None:
+            self.work.close()
+        if error is None:
             self.note_done()
-        elif self._is_job and is_clean_exit(error):
+        else:
+            self._failure_status = failure_status(error)
+            # A dropped generator is how a block learns that the request around it was canceled.
+            self.interrupted = (bool(self.loss) or is_interruption(error)
+                                or (self.work is not None and isinstance(error, GeneratorExit)))
+        if isinstance(error, SystemExit) and not error.code and self._is_job and not self.job_done:
             try:
-                warn("the job is not recorded as done, because a signal or an event loop may have caused the exit")
+                warn("the job is not recorded as done, because sys.exit() has ended its block; if it has finished, "
+                     "call mark_done() before you exit")
             except RuntimeWarning:  # The release must follow even if warnings are errors.
                 reraise_if_from_handler()
-        if error is not None:
-            self.interrupted = is_interruption(error)
-            self._failure_status = failure_status(error)
         self.is_in_block = False
 
     def note_done(self) -> None:
@@ -176,8 +190,10 @@ class Hold:
         self.job_done = self._is_job and not self.loss
 
     def release(self) -> None:
-        """The lock is free when this returns; or soon, if too few lock servers answer."""
+        """The lock is free when this returns; or later, if work is left or too few lock servers answer."""
         self.begin_release()
+        if self._defer_release():
+            return
         try:
             keys = b',"lock":%d%b' % (self._number, encode_keys(self._release_keys()))
             call_release(self.agent, keys)
@@ -188,6 +204,8 @@ class Hold:
 
     async def release_async(self) -> None:
         self.begin_release()
+        if self._defer_release():
+            return
         try:
             await self.call_async("release", **self._release_keys())
         except Error as error:
@@ -195,16 +213,9 @@ class Hold:
         else:
             self.forget()
 
-    def abandon(self) -> None:
-        """Lets the lease expire, because work may still be running."""
-        self._is_abandoned = True
-        number = self.agent.new_id()
-        self.agent.ask(number, "abandon", lambda event: self.agent.forget(number), lock=self._number)
-        self.forget()
-
     def begin_release(self) -> None:
         """Recording a finished job may take the rest of the lease. Its expiry during that time is not a loss."""
-        self.is_in_block = self.may_leave_thread = False
+        self.is_in_block = False
         if self.job_done:
             self.agent.ignore_deadline(self._number)
 
@@ -213,7 +224,7 @@ class Hold:
         reraise_if_from_handler()
         self.forget()
         if isinstance(error, Lost) and not self.loss:
-            call_shielded(lambda: self._lose(str(error)))
+            call_shielded(lambda: self._lose(str(error), 0))
         elif self.job_done and not self.loss:
             if self._is_once:
                 raise error
@@ -223,12 +234,38 @@ class Hold:
         _owners.unregister(self)
         self.agent.forget(self._number)
 
+    def _defer_release(self) -> bool:
+        """Returns True if threads may still be working. The agent then keeps renewing until they have finished."""
+        if not self._is_deferred and self.work is not None and self.work.may_continue(self.interrupted):
+            _owners.unregister(self)
+            try:
+                if self.agent.expects(self._number) and self.process == os.getpid():
+                    start_thread("dex-lock release", self._release_after, self.work)
+            except RuntimeError:  # The interpreter is exiting, or threads have run out.
+                reraise_if_from_handler()
+                send(self.agent, "abandon", lock=self._number)
+                self.forget()
+            self._is_deferred = True
+        return self._is_deferred
+
+    def _release_after(self, work: Work) -> None:
+        work.wait(self.interrupted, self.tokens)
+        self._end_request()
+
+    def _end_request(self) -> None:
+        if self.agent.expects(self._number):
+            if self.is_in_use:
+                send(self.agent, "release", lock=self._number, **self._release_keys())
+            else:
+                self.agent.notify("cancel", request=self._number)
+        self.forget()
+
     def _release_keys(self) -> Dict[str, Any]:
         keys: Dict[str, Any] = {}
         if self.job_done and self._is_once:
             keys["done"] = True
         if self.interrupted:
-            keys["unless_children"] = True
+            keys["unless_children" if _has_permanent_children() else "after_children"] = True
         if self._records_outcome:
             keys["exit_status"] = 0 if self.job_done else self._failure_status
         return keys
@@ -241,6 +278,7 @@ class Hold:
         elif kind == "held":
             self.token = event["token"]
             self.tokens = event["tokens"]
+            self._first_expiry = event["deadline_ms"] or 0
             if event["previous"]:
                 previous = event["previous"]
                 kind = Predecessor if previous.get("known", True) else UnknownPredecessor
@@ -258,12 +296,17 @@ class Hold:
                 self.refusal = Error(event["why"])
                 self._settled()
             elif not self.loss:
-                self._lose(event["why"])
+                self._lose(event["why"], event.get("deadline_ms", 0))
 
-    def _lose(self, why: str) -> None:
+    def _lose(self, why: str, deadline: int) -> None:
+        """`deadline` is the time at which the lock would have counted as lost without further renewals."""
+        request = self._request
+        expiry = self._first_expiry if deadline <= self._first_expiry else deadline + request.lead_ms
+        self.stop_at = min(expiry, now_ms() + request.lead_ms) + request.stop_timeout_ms - request.margin_ms
         self.loss = why
         _owners.unregister(self)
-        self._lost(why)
+        if not self._is_deferred:  # The lock object may have a new hold by now.
+            self._lost(self)
 
     def _tell_wanted(self) -> None:
         while self._on_wanted is not None and not self._unheard.empty():
@@ -273,3 +316,10 @@ class Hold:
                 reraise_if_from_handler()
                 return
             self._on_wanted(wanted)
+
+
+def _has_permanent_children() -> bool:
+    """A block may have started a process pool or its resource tracker, and the lock must not wait for their end."""
+    multiprocessing: Any = sys.modules.get("multiprocessing")
+    return "multiprocessing.resource_tracker" in sys.modules or bool(
+        multiprocessing is not None and multiprocessing.active_children())

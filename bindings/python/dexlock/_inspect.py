@@ -52,7 +52,7 @@ class InspectionCalls(Connected):
 
     async def inspect_async(self, name: str) -> LockInfo:
         """inspect() for asyncio."""
-        return _lock_info(name, await call_async(self._connection.agent(), "inspect", name=name))
+        return _lock_info(name, await call_async(await self._connection.agent_async(), "inspect", name=name))
 
 
 def _lock_info(name: str, answer: Event) -> LockInfo:

@@ -28,7 +28,7 @@ class JobCalls(Connected):
 
     async def last_job_async(self, name: str) -> Optional[LastJob]:
         """last_job() for asyncio."""
-        return _last_job(await call_async(self._connection.agent(), "last_job", name=name))
+        return _last_job(await call_async(await self._connection.agent_async(), "last_job", name=name))
 
 
 def _last_job(answer: Event) -> Optional[LastJob]:

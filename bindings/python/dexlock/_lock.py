@@ -6,24 +6,28 @@ import functools
 import inspect
 import os
 import subprocess
+import sys
 import threading
 import time
 from types import TracebackType
 from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
-from ._anyio import request_spare_thread
-from ._claim import Claim, Scope, anchored, scope_of_block
+from ._anyio import announce_to_pool
+from ._claim import Claim, Scope, anchored, scope_of_block, scope_of_call
 from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Wanted
+from ._interrupt import Interruption, LockLost, LossEvent, prepare_main_thread
+from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
-from ._outcome import has_succeeded
+from ._owners import Scopes
 from ._run import Command, Run
 from ._threads import call_shielded, start_thread
 from ._turns import Turns
+from ._work import TaskWork, Work, note_request
 
 SomeLock = TypeVar("SomeLock", bound="Lock")
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -32,7 +36,8 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 class Lock(LockBase):
     """A distributed lock. Threads that share one Lock object hold it one at a time.
 
-    After a fork, the parent still holds the lock. The child can acquire it separately.
+    If the lock is lost and the program has not noticed, a `with` block is interrupted before the next holder can start,
+    and raises Lost. After a fork, the parent still holds the lock. The child can acquire it separately.
     `on_lost` and `on_wanted` are called on separate threads.
     """
 
@@ -50,7 +55,7 @@ class Lock(LockBase):
 
         `wait` overrides the lock's own. `timeout` is another name for it, as in threading.Lock.
         """
-        scope = Scope()
+        scope = scope_of_call()
         try:
             with Guard(scope.undo):
                 self._take(scope, _arguments.wait_of_call(blocking, wait, timeout, self.wait))
@@ -112,6 +117,8 @@ class Lock(LockBase):
     def __enter__(self: SomeLock) -> SomeLock:
         scope = scope_of_block(self)
         try:
+            if scope.owner.is_main_thread:
+                prepare_main_thread()
             if scope.anchor is not None:
                 self._take(scope, self.wait)
             else:
@@ -119,6 +126,8 @@ class Lock(LockBase):
                     self._take(scope, self.wait)
             hold = scope.last_hold()
             if hold is not None:
+                if scope.owner.task is not None and asyncio.isfuture(scope.owner.task):
+                    hold.work = TaskWork()
                 hold.is_in_block = True
             return self
         except BaseException:
@@ -137,9 +146,12 @@ class Lock(LockBase):
             self.release()
         except BaseException as failure:
             (scope or self._scope_to_end()).end()
-            if not isinstance(failure, Error) or has_succeeded(error):
+            if not isinstance(failure, Error) or error is None:
                 raise
             reraise_if_from_handler()
+        if isinstance(error, LockLost) and error.interruption.scope is scope:
+            why = error.interruption.hold.loss
+            raise Lost("the block was interrupted because the lock was lost: " + why) from error
 
     def __call__(self, function: Function) -> Function:
         """Decorates a function so that each call acquires and releases the lock."""
@@ -149,7 +161,7 @@ class Lock(LockBase):
                             "take the lock inside it, or use AsyncLock for an async def")
 
         @functools.wraps(function)
-        def locked(*arguments: Any, **named: Any) -> Any:
+        def call_with_lock(*arguments: Any, **named: Any) -> Any:
             call, outer_calls = None, calls_here.get()
             try:
                 with self._copy_for_call() as call:
@@ -164,11 +176,11 @@ class Lock(LockBase):
                 reraise_if_from_handler()
                 return None
 
-        return locked  # type: ignore[return-value]
+        return call_with_lock  # type: ignore[return-value]
 
     def _begin_anew(self, turns: Optional[Turns] = None) -> None:
         super()._begin_anew(turns)
-        self._lost = threading.Event()
+        self._lost = LossEvent()
 
     def _time_left(self, hold: Hold) -> float:
         if hold.remaining() <= 0:
@@ -190,41 +202,47 @@ class Lock(LockBase):
         woken = Flag()
         claim = Claim(scope, self._turns, woken.set)
         wait = _arguments.wait_seconds(wait)
-        waits_for_itself = self._waits_for_itself(wait, claim.owner, blocks_thread=True)
+        waits_for_itself = self._waits_for_itself(wait, blocks_thread=True)
         wait = SELF_WAIT if waits_for_itself else wait
         began = time.monotonic()
-        spare_thread = request_spare_thread(claim.owner.thread)
+        if "anyio" in sys.modules:
+            note_request(claim, self._names())
+        is_dependency = announce_to_pool(claim) and claim.owner.is_in_generator
         try:
             self._turns.join(claim)
             while self._turns.first() is not claim:
                 woken.wait(self._turn_pause(wait, began, "thread"))
-            self._ask(claim, self._rest_of(wait, began))
+            hold = self._ask(claim, self._rest_of(wait, began))
         except Busy as busy:
             self._on_busy(busy, waits_for_itself)
             raise
-        finally:
-            if spare_thread is not None:
-                spare_thread.cancel()
+        if is_dependency:
+            hold.work = Work()
 
-    def _ask(self, claim: Claim, wait: Optional[float]) -> None:
+    def _ask(self, claim: Claim, wait: Optional[float]) -> Hold:
         settled = Flag()
         if self._lost.is_set():
             call_shielded(self._lost.clear)
-        hold = claim.hold = Hold(self._connection.agent(), claim.owner, settled.set, self._tell_lost, self._on_wait)
-        hold.begin(self._request(wait, claim.owner, blocks_thread=True))
+        hold = claim.hold = Hold(self._connection.agent(), claim.scopes, settled.set,
+                                 functools.partial(self._tell_lost, claim.scopes), self._on_wait)
+        hold.begin(self._request(wait, blocks_thread=True))
         hold.wait(settled, wait)
         hold.granted()
         if self._decorator is not None and not hold.loss and self._decorator._lost.is_set():
             call_shielded(self._decorator._lost.clear)
         self._note_acquired(claim, hold)
         hold.listen(self._tell_wanted)
+        return hold
 
-    def _tell_lost(self, why: str) -> None:
+    def _tell_lost(self, scopes: Scopes, hold: Hold) -> None:
         self._lost.set()
         if self._decorator is not None:
             self._decorator._lost.set()
         if self._on_lost is not None:
-            start_thread("dex-lock on_lost", self._on_lost, why)
+            start_thread("dex-lock on_lost", self._on_lost, hold.loss)
+            return
+        for scope in [scope for scope in scopes.copy() if scope.is_block][:1]:
+            start_thread("dex-lock interruption", Interruption(scope, scopes, hold, self._lost).run)
 
     def _tell_wanted(self, wanted: Wanted) -> None:
         if self._on_wanted is not None:

@@ -18,7 +18,7 @@ from ._connection import Connected
 from ._errors import Busy, Deadlock, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Predecessor, Wanted
-from ._owners import Owner, holds_of_waiter, is_any_held, note_shared, shared_holds_here
+from ._owners import holds_of_waiter, is_any_held, note_shared, shared_holds_here
 from ._settings import OMITTED
 from ._turns import Turns
 
@@ -62,7 +62,8 @@ class LockBase(Connected):
         any_of         Names alternatives to `name`. The first free lock is taken, and `tokens` shows which.
         fifo           Serves waiters strictly in order of arrival.
         fences         Makes `previous` report a holder that did not release the lock. Call fenced() once it is stopped.
-        on_lost        Is called with the reason when the lock is lost.
+        on_lost        Is called with the reason when the lock is lost. A synchronous block is then not interrupted, so
+                       the callback must stop the work.
         on_wait        Is called with the reason for waiting. It must return immediately.
         once           The key of a job that must run only once. A `with` block raises AlreadyDone if the job is done,
                        and a decorated function returns None without being called.
@@ -118,7 +119,7 @@ class LockBase(Connected):
         if hold is None:
             return 0.0
         left = self._time_left(hold)
-        hold.seen_expired = left <= 0
+        hold.note_checked(left)
         return left
 
     @property
@@ -144,7 +145,7 @@ class LockBase(Connected):
     def mark_done(self) -> None:
         """Makes release() record the `once` job as done, and with `record_outcome` a success.
 
-        A `with` block or a decorator does this for you.
+        A `with` block or a decorated function does this when it returns. Call it yourself before sys.exit().
         """
         self._held().note_done()
 
@@ -229,7 +230,7 @@ class LockBase(Connected):
         if self._keys["shared"]:
             note_shared(hold)
         if self._decorator is not None:
-            claim.on_release = functools.partial(self._decorator._calls.pop, self, None)
+            claim.on_release.append(functools.partial(self._decorator._calls.pop, self, None))
             self._decorator._calls[self] = None
 
     def _begin_release(self, scope: Scope) -> Optional[Hold]:
@@ -241,9 +242,9 @@ class LockBase(Connected):
             scope.claim.mark_released()
         return hold
 
-    def _waits_for_itself(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> bool:
+    def _waits_for_itself(self, wait: Optional[float], blocks_thread: bool) -> bool:
         """Raises Deadlock if the caller would wait for itself indefinitely, or returns True if it may be refused."""
-        if wait == 0 or (wait is not None and self._is_exclusive()) or not self._is_held_by(caller, blocks_thread):
+        if wait == 0 or (wait is not None and self._is_exclusive()) or not self._is_held_by(blocks_thread):
             return False
         hold = self._hold
         # Another thread may end this wait, which is a common way to use a semaphore.
@@ -281,27 +282,27 @@ class LockBase(Connected):
             raise Busy("another %s of this program holds the lock: %s" % (kind, self.name))
         return min(left, TURN_CHECK_PERIOD)
 
-    def _is_held_by(self, caller: Owner, blocks_thread: bool) -> bool:
+    def _is_held_by(self, blocks_thread: bool) -> bool:
         claim = self._claim
-        if claim is not None and claim.owner.is_blocked_by(caller, blocks_thread):
+        if claim is not None and claim.owner.is_blocked_by_caller(blocks_thread):
             return True
         if not self._is_exclusive() or not is_any_held():
             return False
-        held = self._holds_of(caller, blocks_thread)
+        held = self._holds_of(blocks_thread)
         return all(held) if self._keys["any"] else any(held)
 
-    def _holds_of(self, caller: Owner, blocks_thread: bool) -> List[List[Any]]:
+    def _holds_of(self, blocks_thread: bool) -> List[List[Any]]:
         """Returns the caller's holds of each requested lock."""
-        return [holds_of_waiter((self._connection.settings, name), caller, blocks_thread) for name in self._names()]
+        return [holds_of_waiter((self._connection.settings, name), blocks_thread) for name in self._names()]
 
     def _names(self) -> List[str]:
         return [name for name in [self._keys["name"], *self._keys["also"], *self._keys["any"]] if name is not None]
 
-    def _enclosing_tokens(self, caller: Owner, blocks_thread: bool) -> Optional[str]:
+    def _enclosing_tokens(self, blocks_thread: bool) -> Optional[str]:
         """Names the holds that a shared request is nested in, so that it passes a writer that waits for them."""
         if not self._keys["shared"] or not is_any_held():
             return None
-        holds: List[Any] = sum(self._holds_of(caller, blocks_thread), shared_holds_here())
+        holds: List[Any] = sum(self._holds_of(blocks_thread), shared_holds_here())
         tokens = {(name, hold.tokens[name]) for name in self._names() for hold in holds if name in hold.tokens}
         return " ".join(["%s=%d" % pair for pair in tokens]) or None
 
@@ -318,10 +319,10 @@ class LockBase(Connected):
         if self._last_request is None:
             _arguments.check_types(self._keys)
 
-    def _request(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> AcquireRequest:
+    def _request(self, wait: Optional[float], blocks_thread: bool) -> AcquireRequest:
         options = (None if wait is None else round(wait * 1000),
                    _arguments.key_or_default(self._keys.get("reservation_key")), sys.argv[0] if sys.argv else "",
-                   self._enclosing_tokens(caller, blocks_thread))
+                   self._enclosing_tokens(blocks_thread))
         if self._last_request is None or self._last_request.call_options != options:
             self._last_request = AcquireRequest(self._keys, options)
         return self._last_request

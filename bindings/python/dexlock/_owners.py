@@ -1,63 +1,128 @@
-"""Records which thread or task holds which lock, to detect a caller that would wait for itself."""
+"""Records who holds which lock, so that an RLock can nest and a caller that would wait for itself gets an error.
+
+A thread alone does not identify an owner, because a pool runs unrelated jobs on it while a suspended generator or an
+earlier job holds a lock. Unless one of the rules in Owner shows that two calls belong together, they are rivals.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import functools
+import itertools
 import os
 import sys
+import threading
 import weakref
 from types import FrameType
-from typing import Dict, Iterable, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, Iterable, List, Optional, Tuple
 
-from ._anyio import current_series
+from ._frames import is_entering_block, is_generator, is_looping, is_wrapper, package_of, stack_of
 from ._green import current_thread
+from ._handlers import reraise_if_from_handler
 from ._lazy import asyncio
 from ._settings import Settings
 
 # The same name stands for another lock on other servers.
 FullName = Tuple[Optional[Settings], str]
 
-
-class Owner(NamedTuple):
-    process: int
-    thread: object  # This is a thread, a greenlet, or a series of jobs in AnyIO's pool.
-    task: Optional[object]
-    pool_job: Optional[object]  # The jobs of a thread pool are separate owners, although they share threads.
-
-    def is_blocked_by(self, waiter: Owner, blocks_thread: bool) -> bool:
-        """Returns True if this owner cannot run while `waiter` waits."""
-        same_thread = self.process == waiter.process and self.thread is waiter.thread
-        same_thread = same_thread and self.pool_job is waiter.pool_job
-        return same_thread and (blocks_thread or self.task is None or self.task is waiter.task)
+# These packages start threads and jobs, but take no locks of their own.
+_PLUMBING = ("threading", "concurrent", "multiprocessing", "contextlib")
+_NO_FRAME = 0
+# A thread puts a list of itself into its context. If a pool copies a context for each job, each job gets its own list.
+_mark: contextvars.ContextVar[List[object]] = contextvars.ContextVar("dexlock owner", default=[None])
 
 
-def _pool_job(frame: Optional[FrameType]) -> Optional[object]:
-    """Returns an object that identifies the job that a ThreadPoolExecutor is running on the thread of `frame`."""
-    if "concurrent.futures.thread" not in sys.modules:
-        return None
-    while frame is not None:
-        if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
-            return frame
-        frame = frame.f_back
-    return None
+class Owner:
+    """The code that has made one acquisition. A later call has the same owner in these cases:
+
+    1. Both calls are in the same task.
+    2. The frame of the `with` block, or of the generator that called acquire(), is on the later call's stack.
+    3. That frame is suspended or there is none, and both calls have the same thread and context. On threads other than
+       the main one, a base frame must also be on the stack: that of the `with` or `for` statement that drives the
+       generator, or otherwise the outermost function of the job.
+
+    A reference to a frame keeps its variables alive, including a generator whose end would release the lock. The
+    frames of statements are therefore known only by their IDs.
+    """
+
+    is_in_generator = False
+    _mark: Optional[List[object]] = None
+    _base: Optional[int] = None
+
+    def __init__(self, frame: Optional[FrameType], is_statement: bool) -> None:
+        """`frame` has called acquire() or __enter__(). `is_statement` means that its `with` statement did so."""
+        self.process = os.getpid()
+        self.thread = current_thread()
+        self.task = _current_task()
+        self.is_main_thread = threading.get_ident() == threading.main_thread().ident
+        self._frame = id(frame) if is_statement else _NO_FRAME
+        self.blocks = [self._frame]  # These frames have the block, and the blocks that use it as a context manager.
+        if frame is None or not is_statement or is_generator(frame):
+            self._examine(stack_of(frame))
+
+    def is_caller(self) -> bool:
+        return self.process == os.getpid() and self.task is _current_task() and (
+            self.task is not None or self._encloses_caller())
+
+    def is_blocked_by_caller(self, blocks_thread: bool) -> bool:
+        """Returns True if this owner cannot run while the caller waits."""
+        if self.process != os.getpid():
+            return False
+        if self.task is None:
+            return self._encloses_caller()
+        return self.thread is current_thread() and (blocks_thread or self.task is _current_task())
+
+    def _encloses_caller(self) -> bool:
+        frames = set(map(id, stack_of(sys._getframe().f_back)))
+        return self._frame in frames or (self._mark is _mark.get() and self.thread is current_thread()
+                                         and (self._base is None or self._base in frames))
+
+    def _examine(self, stack: List[FrameType]) -> None:
+        self.blocks += [id(outer) for inner, outer in zip(itertools.takewhile(is_wrapper, stack), stack[1:])
+                        if inner.f_code.co_name == "__enter__" and is_entering_block(outer)]
+        if self.task is not None:
+            return
+        if _mark.get()[0] is not self.thread:
+            _mark.set([self.thread])
+        self._mark = _mark.get()
+        generators = [index for index, frame in enumerate(stack) if is_generator(frame)]
+        self.is_in_generator = bool(generators)
+        self._kept = [stack[generators[0]]] if generators and self._frame == _NO_FRAME else []
+        self._frame = id(self._kept[0]) if self._kept else self._frame
+        if not self.is_main_thread:
+            self._base = self._base_of(stack, stack[generators[0]:] if generators else [])
+
+    def _base_of(self, stack: List[FrameType], from_generator: List[FrameType]) -> int:
+        drivers = list(itertools.dropwhile(is_wrapper, from_generator))
+        if drivers and drivers[0].f_code is not contextlib.ExitStack.enter_context.__code__:
+            return id(drivers[0]) if is_entering_block(drivers[0]) or is_looping(drivers[0]) else _NO_FRAME
+        job = [frame for frame in stack if package_of(frame) not in _PLUMBING and not is_wrapper(frame)][-1:]
+        self._kept += job
+        return id(job[0]) if job else _NO_FRAME
 
 
-def current_owner() -> Owner:
+def _current_task() -> Optional[object]:
     loop = asyncio._get_running_loop() if "asyncio" in sys.modules else None
-    task = None if loop is None else asyncio.current_task(loop)
-    return Owner(os.getpid(), current_series() or current_thread(), task, _pool_job(sys._getframe(1)))
+    if loop is not None:
+        return asyncio.current_task(loop)
+    trio: Any = sys.modules.get("trio")
+    try:
+        return None if trio is None else trio.lowlevel.current_task()
+    except (RuntimeError, AttributeError):  # The latter means that another thread is still importing Trio.
+        reraise_if_from_handler()
+        return None
 
 
-def is_any_pool_job_running() -> bool:
-    return any([_pool_job(frame) is not None for frame in sys._current_frames().values()])
+# This is the live table of a claim's scopes and their owners.
+Scopes = Dict[Any, Owner]
 
 
 class Holders:
     """The owners of one lock name, by their holds."""
 
     def __init__(self) -> None:
-        self.owners: Dict[object, Owner] = {}
+        self.owners: Dict[Any, Scopes] = {}
 
 
 # The callbacks of a WeakValueDictionary are Python code, in which an exception from a signal handler would be lost.
@@ -71,17 +136,17 @@ _shared_here: contextvars.ContextVar[Tuple[weakref.ref[object], ...]] = contextv
     "dexlock shared holds", default=())
 
 
-def _holders_of(name: FullName) -> Holders:
+def _entry_of(name: FullName) -> Holders:
     holders, new = None, Holders()
     while holders is None:
         holders = _by_name.setdefault(name, weakref.ref(new, functools.partial(_by_name.pop, name)))()
     return holders
 
 
-def register(hold: object, owner: Owner, names: Iterable[FullName]) -> None:
-    _by_hold[hold] = entries = [_holders_of(name) for name in names]
+def register(hold: object, scopes: Scopes, names: Iterable[FullName]) -> None:
+    _by_hold[hold] = entries = [_entry_of(name) for name in names]
     for holders in entries:
-        holders.owners[hold] = owner
+        holders.owners[hold] = scopes
 
 
 def unregister(hold: object) -> None:
@@ -103,9 +168,13 @@ def shared_holds_here() -> List[object]:
     return [hold for hold in [reference() for reference in _shared_here.get()] if hold in _by_hold]
 
 
-def holds_of_waiter(name: FullName, waiter: Owner, blocks_thread: bool) -> List[object]:
-    """Returns the holds of this lock that cannot be released while `waiter` waits."""
+def holders_of(name: FullName) -> Dict[Any, Scopes]:
     reference = _by_name.get(name)
     holders = None if reference is None else reference()
-    owners = {} if holders is None else holders.owners.copy()
-    return [hold for hold, owner in owners.items() if owner.is_blocked_by(waiter, blocks_thread)]
+    return {} if holders is None else holders.owners.copy()
+
+
+def holds_of_waiter(name: FullName, blocks_thread: bool) -> List[object]:
+    """Returns the holds of this lock that cannot be released while the caller waits."""
+    return [hold for hold, scopes in holders_of(name).items()
+            if any([owner.is_blocked_by_caller(blocks_thread) for owner in scopes.copy().values()])]

@@ -6,7 +6,7 @@ import math
 from typing import Any, Callable, Dict, List, NamedTuple, Optional
 
 from . import _arguments
-from ._agent import Event, checked
+from ._agent import Agent, Event, checked
 from ._arguments import Names
 from ._calls import USUAL_ANSWER_TIME, AsyncFlag, call, call_async, wait_for, wait_for_async
 from ._cleanup import Guard
@@ -14,7 +14,7 @@ from ._connection import Connected, Connection
 from ._errors import Deadlock, Error, OutcomeUnknown
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
-from ._owners import current_owner, holds_of_waiter
+from ._owners import holds_of_waiter
 
 OnWait = Optional[Callable[[str], object]]
 
@@ -48,7 +48,7 @@ class ReservationCalls(Connected):
         """
         keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
         answered = Flag()
-        change = _Change(self._connection, answered.set, on_wait)
+        change = _Change(self._connection.agent(), answered.set, on_wait)
         wait = _arguments.wait_seconds(wait)
         with Guard(change.give_up):
             change.send_reserve(keys, wait, blocks_thread=True)
@@ -61,7 +61,7 @@ class ReservationCalls(Connected):
         """reserve() for asyncio. Cancelling the task ends the wait. `on_wait` is called on another thread."""
         keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
         answered = AsyncFlag()
-        change = _Change(self._connection, answered.set, on_wait)
+        change = _Change(await self._connection.agent_async(), answered.set, on_wait)
         wait = _arguments.wait_seconds(wait)
         with Guard(change.give_up):
             change.send_reserve(keys, wait, blocks_thread=False)
@@ -90,15 +90,16 @@ class ReservationCalls(Connected):
 
     async def list_reservations_async(self, name: str) -> List[Reservation]:
         """list_reservations() for asyncio."""
-        return _reservations(name, await call_async(self._connection.agent(), "list_reservations", name=name))
+        agent = await self._connection.agent_async()
+        return _reservations(name, await call_async(agent, "list_reservations", name=name))
 
 
 class _Change:
     """A request to make or end a reservation. Its effect would outlast an agent that fails before it replies."""
 
-    def __init__(self, connection: Connection, wake: Callable[[], None], on_wait: OnWait = None) -> None:
+    def __init__(self, agent: Agent, wake: Callable[[], None], on_wait: OnWait = None) -> None:
         self._on_wait = _arguments.callback("on_wait", on_wait)
-        self.agent = connection.agent()
+        self.agent = agent
         self._number = self.agent.new_id()
         self._wake = wake
         self._reply: Event = {}
@@ -110,9 +111,8 @@ class _Change:
     def send_reserve(self, keys: Dict[str, Any], wait: Optional[float], blocks_thread: bool) -> None:
         # A holder can extend its reservation without waiting, so only a `waiting` event proves the deadlock.
         if wait is None and not keys["shared"] and "of" not in keys:
-            caller = current_owner()
             self._waits_for_itself = all([
-                holds_of_waiter((self.agent.settings, name), caller, blocks_thread)
+                holds_of_waiter((self.agent.settings, name), blocks_thread)
                 for name in [keys["name"], *keys["any"]]])
         self.send("reserve", wait_ms=None if wait is None else round(wait * 1000), **keys)
 
@@ -164,7 +164,7 @@ def _unknown(why: str) -> OutcomeUnknown:
 
 def _end(connection: Connection, name: str, **keys: Any) -> List[Reservation]:
     answered = Flag()
-    change = _Change(connection, answered.set)
+    change = _Change(connection.agent(), answered.set)
     with Guard(change.forget):
         change.send("unreserve", name=name, **keys)
         change.wait(answered, USUAL_ANSWER_TIME)
@@ -173,7 +173,7 @@ def _end(connection: Connection, name: str, **keys: Any) -> List[Reservation]:
 
 async def _end_async(connection: Connection, name: str, **keys: Any) -> List[Reservation]:
     answered = AsyncFlag()
-    change = _Change(connection, answered.set)
+    change = _Change(await connection.agent_async(), answered.set)
     with Guard(change.forget):
         change.send("unreserve", name=name, **keys)
         await change.wait_async(answered, USUAL_ANSWER_TIME)

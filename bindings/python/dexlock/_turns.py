@@ -7,14 +7,12 @@ import os
 from typing import Callable, Deque, Dict, Optional
 
 from ._handlers import reraise_if_from_handler
-from ._owners import Owner
 
 
 class Turn:
     """A place in the queue. `wake` is called, on any thread, when the place becomes the first."""
 
-    def __init__(self, owner: Owner, wake: Callable[[], None]) -> None:
-        self.owner = owner
+    def __init__(self, wake: Callable[[], None]) -> None:
         self.wake = wake
 
 

@@ -23,7 +23,7 @@ class ValueCalls(Connected):
 
     async def read_value_async(self, name: str) -> Optional[StoredValue]:
         """read_value() for asyncio."""
-        return _stored_value(await call_async(self._connection.agent(), "read_value", name=name))
+        return _stored_value(await call_async(await self._connection.agent_async(), "read_value", name=name))
 
 
 def _stored_value(answer: Event) -> Optional[StoredValue]:

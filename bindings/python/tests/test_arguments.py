@@ -22,14 +22,24 @@ class ArgumentTest(PlaceTest):
                 self.assertEqual({"spare"}, set(other.tokens))
 
     def test_a_harmless_mistake_is_a_warning_at_the_callers_line(self):
-        async def never_awaited(why):
-            pass
-
-        for options in [{"permits": 3}, {"wait": -5}, {"wait": True}, {"on_lost": "stop"}, {"on_lost": never_awaited}]:
+        for options in [{"permits": 3}, {"wait": -5}, {"wait": True}]:
             with self.subTest(options), self.assertWarnsRegex(RuntimeWarning, next(iter(options))) as warned:
                 with dexlock.Lock("x", **options):
                     self.assertFalse(self.is_free("x"))
             self.assertEqual(__file__, warned.filename)
+
+    def test_a_callback_that_cannot_work_is_an_error(self):
+        class Awaitable:
+            async def __call__(self, why):
+                pass
+
+        def generator(why):
+            yield
+
+        for argument in "on_lost", "on_wait", "on_wanted":
+            for callback in "stop", Awaitable(), Awaitable().__call__, generator, lambda: None:
+                self.assertRaisesRegex(TypeError, argument, dexlock.Lock, "x", **{argument: callback})
+        dexlock.AsyncLock("x", on_lost=Awaitable(), on_wait=print)
 
     def test_an_error_names_the_argument(self):
         wrong = [{"timeout": math.inf}, {"timeout": "5"}, {"stop_timeout": math.nan}, {"wait": "5"}, {"also": 5},

@@ -155,13 +155,17 @@ class ClientTest(PlaceTest):
             eventually(lambda: not agent.exists())
         self.assertTrue(self.is_free("x"))
 
-    def test_closing_does_not_free_a_lock_that_was_left_to_expire(self):
+    def test_closing_does_not_free_the_lock_of_a_running_child(self):
         with self.assertRaises(KeyboardInterrupt), self.native() as locks, locks.lock("x", timeout=3600):
             agent = agent_of(locks)
-            self.start(["sleep", "600"], of=[])
+            child = subprocess.Popen(["sleep", "600"])
+            self.addCleanup(child.wait)
+            self.addCleanup(child.kill)
             raise KeyboardInterrupt
+        self.assertFalse(self.is_free("x"))
+        child.kill()
         eventually(lambda: not agent.exists())
-        self.assertFalse(self.native().lock("x").acquire(wait=0.5))
+        self.assertTrue(self.is_free("x"))
 
     def test_a_request_that_races_with_close_is_refused(self):
         locks = self.native()
@@ -226,13 +230,13 @@ tee -a "$0.requests" | dex-lock agent | { read -r hello; cat; }
         os.environ["DEXLOCK_PROGRAM"] = str(program)
         return self.place / "agent.requests"
 
-    def test_an_agent_before_0_8_0_is_refused_and_receives_no_request(self):
-        requests = self.imitate_version("0.7.12")
+    def test_an_agent_before_0_9_0_is_refused_and_receives_no_request(self):
+        requests = self.imitate_version("0.8.0")
         for lock in (dexlock.Lock("x"), self.local().lock("x")):
-            with self.assertRaisesRegex(dexlock.Error, "version 0.7.12, .* 0.8.0 or later; upgrade") as refusal:
+            with self.assertRaisesRegex(dexlock.Error, "version 0.8.0, .* 0.9.0 or later; upgrade") as refusal:
                 lock.acquire()
             self.assertEqual("bad_config", refusal.exception.code)
-        self.assertRaisesRegex(dexlock.Error, "0.8.0 or later", dexlock.unreserve, "x", "p1")
+        self.assertRaisesRegex(dexlock.Error, "0.9.0 or later", dexlock.unreserve, "x", "p1")
         self.assertFalse(requests.exists() and requests.read_text())
 
     def test_an_agent_that_never_starts_is_reported(self):
@@ -244,10 +248,49 @@ tee -a "$0.requests" | dex-lock agent | { read -r hello; cat; }
             self.assertRaisesRegex(dexlock.Error, "did not start within", dexlock.Lock("x").acquire)
 
     def test_later_agents_are_accepted(self):
-        for version in ("0.8.0", "0.10.0", "1.0.0"):
+        for version in ("0.9.0", "0.10.0", "1.0.0"):
             requests = self.imitate_version(version)
             with self.native() as client, client.lock(version):
                 eventually(lambda: version in requests.read_text())
+
+    def test_a_signal_to_the_whole_service_does_not_end_an_agent_that_is_starting(self):
+        program = self.place / "agent"
+        program.write_text("""#!%s -S
+import os, signal
+for name in "HUP", "INT", "QUIT", "TERM", "USR1", "USR2":
+    os.kill(os.getpid(), getattr(signal, "SIG" + name))
+os.execvp("dex-lock", ["dex-lock", "agent"])
+""" % sys.executable)
+        program.chmod(0o755)
+        os.environ["DEXLOCK_PROGRAM"] = str(program)
+        with dexlock.Lock("x"):
+            pass
+
+    def test_the_event_loop_runs_while_the_agent_starts(self):
+        async def main():
+            asyncio.get_running_loop().call_soon((self.place / "agent.go").touch)
+            async with dexlock.AsyncLock("x"):
+                pass
+
+        program = self.place / "agent"
+        program.write_text('#!/bin/sh\nuntil [ -e "$0.go" ]; do sleep 0.05; done\nexec dex-lock agent\n')
+        program.chmod(0o755)
+        os.environ["DEXLOCK_PROGRAM"] = str(program)
+        asyncio.run(main())
+
+    def test_every_call_reports_a_wrong_group(self):
+        servers = "dir:%s/named" % self.place
+        with self.client(servers).lock("x"):
+            pass
+        wrong = self.client(servers, group="other")
+
+        async def observe_async(name):
+            await wrong.observe_async(name).__anext__()
+
+        for call in (wrong.read_value, wrong.inspect, wrong.last_job, wrong.list_reservations, wrong.unreserve_all,
+                     lambda name: wrong.reserve(name, "key"), lambda name: next(wrong.observe(name)),
+                     lambda name: asyncio.run(observe_async(name))):
+            self.assertRaisesRegex(dexlock.Error, "names group other", call, "x")
 
     def test_a_client_checks_its_own_group_and_no_other(self):
         servers = "dir:%s/named" % self.place

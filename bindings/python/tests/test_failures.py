@@ -1,11 +1,13 @@
 """Crashes, outages, broken locks and agents that stop responding."""
 
 import asyncio
+import contextlib
 import os
 import signal
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import dexlock
 
@@ -48,12 +50,14 @@ class FailureTest(PlaceTest):
         self.assertFalse(self.is_free_after("spawn", process % "spawn", kill))
         self.assertFalse(self.is_free_after("forkserver", process % "forkserver", kill))
         self.assertFalse(self.is_free_after("exception", child, "raise KeyError"))
-        ctrl_c = 'with dexlock.Lock("block", timeout=3600): raise KeyboardInterrupt'
-        self.is_free_after("interrupt", child, ctrl_c)
-        self.assertFalse(self.is_free("block"))
+        for name, error in ("ctrl-c", "KeyboardInterrupt"), ("exit", "SystemExit"):
+            block = 'with dexlock.Lock("%s", timeout=3600): %s; raise %s' % (name, child, error)
+            self.is_free_after("outer_" + name, "pass", block)
+            self.assertFalse(self.is_free(name))
         self.assertFalse(self.is_free_after("stop", "pass", kill, stop_timeout=5))
         self.assertTrue(self.is_free_after("finished", 'subprocess.run("true")', kill))
-        self.assertTrue(self.is_free_after("normal", child, "sys.exit(3)", stop_timeout=5))
+        self.assertTrue(self.is_free_after("normal", "pass", "sys.exit(3)", stop_timeout=5))
+        self.assertFalse(self.is_free_after("left", child, "sys.exit(0)"))
 
     def test_the_first_process_of_a_container_releases_its_locks_after_its_last_work(self):
         if subprocess.run("unshare -pf --mount-proc true".split(), stderr=subprocess.DEVNULL).returncode != 0:
@@ -81,32 +85,14 @@ print(glob.glob("/proc/[0-9]*"))
                               capture_output=True, text=True, check=True)
         self.assertEqual(("['/proc/1']\n", ""), (done.stdout, done.stderr))
 
-    def test_a_successful_exit_finishes_a_job_unless_a_signal_handler_calls_it(self):
-        in_loop = ("loop = asyncio.new_event_loop(); loop.add_signal_handler(15, sys.exit, 0); "
-                   "loop.call_soon(signal.raise_signal, 15); loop.run_forever()")
-        ctrl_c = "try: raise KeyboardInterrupt\n    except KeyboardInterrupt: sys.exit(0)"
-        for end, is_done in [("sys.exit(1)", False), ("signal.raise_signal(signal.SIGTERM)", False),
-                             ("signal.raise_signal(signal.SIGHUP)", False), (in_loop, False), (ctrl_c, False),
-                             ("sys.exit(0)", True)]:
-            self.python("""
-import asyncio, dexlock, signal, sys, warnings
-warnings.simplefilter("ignore")
-def without_arguments(number, frame):
-    del number, frame
-    sys.exit(0)
-def uninstalling(*arguments):
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    sys.exit(0)
-signal.signal(signal.SIGHUP, without_arguments)
-signal.signal(signal.SIGTERM, uninstalling)
-with dexlock.Lock("x", once="k"):
-    """ + end).wait()
-            lock = dexlock.Lock("x", once="k")
-            if is_done:
-                self.assertRaises(dexlock.AlreadyDone, lock.acquire)
-            else:
-                self.assertTrue(lock.acquire(), end)
-                lock.release()
+    def test_an_exit_finishes_a_job_only_if_the_job_has_said_so(self):
+        lock = dexlock.Lock("x", once="k")
+        with self.assertWarnsRegex(RuntimeWarning, "mark_done"), self.assertRaises(SystemExit), lock:
+            sys.exit(0)
+        with self.assertRaises(SystemExit), lock:
+            lock.mark_done()
+            sys.exit(0)
+        self.assertRaises(dexlock.AlreadyDone, lock.acquire)
 
     def test_an_outage_is_not_reported_as_busy(self):
         with dexlock.Lock("earlier"):
@@ -162,22 +148,66 @@ with dexlock.Lock("x", once="k"):
         lost, fine = asyncio.run(main())
         self.assertEqual((dexlock.Lost, None, ["first left", "second entered"]), (type(lost), fine, order))
 
-    def test_a_cancelled_task_does_not_free_the_lock_of_its_thread(self):
-        async def work(name, entered, finish, wrap):
-            async with dexlock.AsyncLock(name, timeout=3600):
-                await wrap(asyncio.to_thread(lambda: (entered.set(), finish.wait())))
+    def test_a_canceled_task_keeps_its_lock_until_its_thread_has_ended(self):
+        def job():
+            entered.set()
+            finish.wait()
 
-        async def main(name, wrap):
-            entered, finish = threading.Event(), threading.Event()
-            task = asyncio.ensure_future(work(name, entered, finish, wrap))
-            await asyncio.to_thread(entered.wait)
-            task.cancel()
-            await asyncio.wait([task])
-            await dexlock.read_value_async(name)  # The agent has now handled all earlier requests.
-            free = self.is_free(name)
-            finish.set()
-            return free
+        async def catches_its_timeout():
+            waiting = asyncio.ensure_future(asyncio.to_thread(job))
+            with contextlib.suppress(asyncio.CancelledError):
+                await waiting
 
-        self.assertFalse(asyncio.run(main("plain", lambda thread: thread)))
-        if sys.version_info >= (3, 11):  # Earlier versions drop the traceback of the inner task.
-            self.assertFalse(asyncio.run(main("gather", asyncio.gather)))
+        async def in_blocking_lock():
+            with dexlock.Lock("x", timeout=3600):
+                await asyncio.to_thread(job)
+
+        async def work(start):
+            if start is in_blocking_lock:
+                return await start()
+            async with dexlock.AsyncLock("x", timeout=3600):
+                await start()
+
+        async def main():
+            loop = asyncio.get_running_loop()
+            unrelated = loop.run_in_executor(None, never.wait)
+            for start in (lambda: asyncio.to_thread(job), lambda: loop.run_in_executor(None, job),
+                          lambda: loop.run_in_executor(pool, job), lambda: asyncio.shield(asyncio.to_thread(job)),
+                          catches_its_timeout, in_blocking_lock):
+                entered.clear()
+                finish.clear()
+                task = asyncio.ensure_future(work(start))
+                await asyncio.to_thread(entered.wait)
+                task.cancel()
+                await asyncio.wait([task])
+                await asyncio.sleep(0.1)
+                free.append(self.is_free("x"))
+                finish.set()
+            await work(lambda: asyncio.sleep(0))
+            never.set()
+            await unrelated
+
+        entered, finish, never, free = threading.Event(), threading.Event(), threading.Event(), []
+        with ThreadPoolExecutor() as pool:
+            asyncio.run(main())
+        self.assertEqual([False] * 6, free)
+
+    def test_a_canceled_task_keeps_its_lock_until_its_child_has_ended(self):
+        program = self.python("""
+import asyncio, dexlock, subprocess, time
+async def main():
+    try:
+        async with dexlock.AsyncLock("x", timeout=3600):
+            child = subprocess.Popen(["sleep", "3600"])
+            raise asyncio.CancelledError
+    except asyncio.CancelledError:
+        print(child.pid, flush=True)
+        child.wait()
+        time.sleep(3600)
+asyncio.run(main())
+""")
+        self.addCleanup(self.kill_group, program.pid)
+        child = int(self.said(program))
+        self.assertFalse(self.is_free("x"))
+        os.kill(child, signal.SIGKILL)
+        eventually(lambda: self.is_free("x"))

@@ -1,15 +1,13 @@
-"""The package under uWSGI, gunicorn, gevent, eventlet and Celery, as Debian ships them."""
+"""The package under uWSGI, gunicorn, gevent and eventlet, as Debian ships them."""
 
-import json
 import os
-import re
 import signal
 import socket
 import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from place import DEBIAN_PYTHON, PATIENCE, PlaceTest, eventually, recipe
+from place import DEBIAN_PYTHON, PATIENCE, PlaceTest, eventually
 
 # The application takes a lock while it is imported, before the server forks its workers.
 APPLICATION = """
@@ -35,10 +33,6 @@ PATCHES = {
 
 
 class FrameworkTest(PlaceTest):
-
-    def setUp(self):
-        super().setUp()
-        os.environ["DATABASE_URL"] = (self.place / "lock_servers").read_text()
 
     def launch(self, words, **options):
         process = self.start(words, of=[], cwd=self.place, **options)
@@ -160,33 +154,20 @@ except TimeoutError:
     print("interrupted")
 """, library))
 
-    def test_a_celery_time_limit_does_not_free_the_lock_of_a_running_child(self):
-        (self.place / "queue").mkdir()
-        (self.place / "tasks.py").write_text("""
-from celery import Celery
-app = Celery("tasks", broker="filesystem://")
-app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue", "control_folder": "queue"}
-""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600"))
-        (self.place / "rebuild-index").write_text("#!/bin/sh\ntouch started\nsleep 600\nexit\n")
-        (self.place / "rebuild-index").chmod(0o755)
-        os.environ["PATH"] += ":%s" % self.place
-        with open(self.place / "log", "w") as log:
-            self.launch([DEBIAN_PYTHON, *"-m celery -A tasks worker -c 1 --without-gossip --without-mingle".split()],
-                        stdout=log, stderr=log)
-        self.output_of("import tasks; tasks.rebuild_index.delay('shop')")
-        eventually((self.place / "started").exists)
-        holder = json.loads(subprocess.run(["dex-lock", "show", "index-shop", "--json"], capture_output=True).stdout)
-        agent = re.search(r" pid (\d+) ", json.dumps(holder)).group(1)
-        eventually(lambda: self.has_exited(agent))
-        self.assertFalse(self.is_free("index-shop"))
-
-    def test_the_recipe_for_ticks_runs_a_job_once_for_each_due_time(self):
-        program = recipe("Once per tick") + """
-import os
-locks = dexlock.Client(os.environ["DATABASE_URL"])
-for now in 1799020799, 1799020801, 1799021100:
-    time.time = lambda: now
-    once_per_tick(locks, "sync", 300, lambda: print(now))
-"""
-        self.assertEqual("1799020799\n1799021100\n", self.output_of(program))
-        self.assertIn("2027-01-04T00:05:00Z", subprocess.check_output(["dex-lock", "once", "sync"], text=True))
+    def test_a_greenlet_is_interrupted_when_its_lock_is_lost(self):
+        for library, patch in PATCHES.items():
+            with self.subTest(library):
+                self.assertEqual("lost\n", self.output_of(patch + """
+import os, sys, threading, time, dexlock
+def work():
+    try:
+        with dexlock.Lock(sys.argv[1], timeout=3600):
+            os.kill(dexlock._connection.DEFAULT.agent()._process.pid, 9)
+            time.sleep(3600)
+    except dexlock.Lost:
+        print("lost")
+thread = threading.Thread(target=work)
+thread.start()
+while thread.is_alive():
+    time.sleep(0.01)
+""", library))

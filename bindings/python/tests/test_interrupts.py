@@ -92,7 +92,7 @@ class InterruptTest(PlaceTest):
         self.addCleanup(gc.collect)
 
     def start_server(self, words: List[str]) -> None:
-        """The server must not be a child of this process, or an interrupted block would leave its lock to expire."""
+        """The server must not be a child of this process, or an interrupted block might leave its lock to expire."""
         server = subprocess.check_output(["sh", "-c", '"$@" >/dev/null 2>&1 & echo $!', "sh", *words],
                                          start_new_session=True)
         self.addCleanup(eventually, lambda: self.has_exited(int(server)))
@@ -291,29 +291,31 @@ class InterruptTest(PlaceTest):
         self.addCleanup(sys.settrace, None)
         sys.settrace(trace)
 
-    def assert_left_to_expire(self) -> None:
-        eventually(lambda: not agent().deadlines)
+    def assert_kept(self, lock: Any) -> None:
+        eventually(lambda: not lock.locked())
         dexlock.read_value("job")  # The agent has now handled all earlier requests.
         self.assertFalse(self.is_free("job"))
 
     def test_an_interrupted_exit_does_not_free_the_lock_of_a_running_child(self) -> None:
-        with self.assertRaises(KeyboardInterrupt), dexlock.Lock("job", timeout=LEASE):
-            self.start(["sleep", "600"], of=[], stdin=subprocess.DEVNULL)
+        with self.assertRaises(KeyboardInterrupt), dexlock.Lock("job", timeout=LEASE) as lock:
+            child = subprocess.Popen(["sleep", "600"])
+            self.addCleanup(child.wait)
+            self.addCleanup(child.kill)
             self.interrupt_exit("__exit__")
-        self.assert_left_to_expire()
+        self.assert_kept(lock)
 
     def test_an_interrupted_exit_does_not_free_the_lock_of_a_running_thread(self) -> None:
         async def work() -> None:
             with self.assertRaises(KeyboardInterrupt):
-                async with dexlock.AsyncLock("job", timeout=LEASE):
+                async with lock:
                     self.interrupt_exit("__aexit__")
                     await asyncio.to_thread(lambda: (self.loop.call_soon_threadsafe(task.cancel), finish.wait()))
 
-        finish = threading.Event()
+        lock, finish = dexlock.AsyncLock("job", timeout=LEASE), threading.Event()
         self.addCleanup(finish.set)
         task = self.loop.create_task(work())
         self.loop.run_until_complete(task)
-        self.assert_left_to_expire()
+        self.assert_kept(lock)
 
     def test_a_generator_that_is_garbage_keeps_its_lock_until_it_is_closed(self) -> None:
         def steps() -> Iterator[None]:

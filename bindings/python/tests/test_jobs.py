@@ -66,7 +66,7 @@ class JobTest(PlaceTest):
             calls_another()
 
     def test_a_job_whose_lock_was_lost_is_done_by_the_next(self) -> None:
-        with self.assertRaises(dexlock.Lost), dexlock.Lock("x", once="v42", timeout=1) as lock:
+        with self.assertRaises(dexlock.Lost), dexlock.Lock("x", once="v42", timeout=1, on_lost=id) as lock:
             self.signal_servers(signal.SIGSTOP)
             self.assertTrue(lock.lost.wait(60))
             self.signal_servers(signal.SIGCONT)
@@ -121,7 +121,7 @@ class JobTest(PlaceTest):
         asked = self.place / "asked"
         program = self.place / "dex-lock"
         program.write_text("""#!/bin/sh
-echo '{"event":"hello","protocol":1,"version":"0.8.0"}'
+echo '{"event":"hello","protocol":1,"version":"0.9.0"}'
 read -r line
 cat <<'END'
 {"event":"held","id":1,"token":1,"tokens":{"x":1},"deadline_ms":%d,"previous":null}

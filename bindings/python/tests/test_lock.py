@@ -114,7 +114,7 @@ class LockTest(PlaceTest):
 
     def test_a_loss_names_the_servers_that_did_not_answer(self) -> None:
         cause = r"a\.sock: (no answer yet|not responding|received no response)"
-        with self.assertRaisesRegex(dexlock.Lost, cause), dexlock.Lock("x", timeout=4) as lock:
+        with self.assertRaisesRegex(dexlock.Lost, cause), dexlock.Lock("x", timeout=4, on_lost=id) as lock:
             self.signal_servers(signal.SIGSTOP)
             self.assertTrue(lock.lost.wait(60))
             self.signal_servers(signal.SIGCONT)
@@ -129,7 +129,7 @@ class LockTest(PlaceTest):
             self.assertFalse(dexlock.Lock("p", of=2).acquire(blocking=False))
 
     def test_who_did_not_release_the_lock_is_known_until_it_is_fenced(self) -> None:
-        lock = dexlock.Lock("x", timeout=1, fences=True)
+        lock = dexlock.Lock("x", timeout=1, fences=True, on_lost=id)
         with self.assertRaises(dexlock.Lost), lock:
             token = lock.token
             self.signal_agent(signal.SIGKILL)
@@ -157,10 +157,9 @@ class LockTest(PlaceTest):
             with self.assertRaises(dexlock.Error) as raised:
                 lock.acquire()
             self.assertEqual(code, raised.exception.code)
-        with self.assertRaises(UnicodeEncodeError):
-            dexlock.Lock("\udc80").acquire()
-        with dexlock.Lock("x") as lock, self.assertRaises(dexlock.Error):
-            lock.store_value("x" * 100000)
+        with dexlock.Lock("x") as lock:
+            self.assertRaisesRegex(dexlock.Error, "too long", lock.store_value, "x" * 100000)
+            self.assertRaisesRegex(dexlock.Error, "surrogate", lock.store_value, "\udc80")
         self.signal_servers(signal.SIGKILL)
         with self.assertRaises(dexlock.NoMajority):
             dexlock.Lock("x").acquire(blocking=False)

@@ -1,7 +1,9 @@
 """Callers that already hold the lock, and functions under a decorator."""
 
 import asyncio
+import contextlib
 import json
+import queue
 import signal
 import subprocess
 import threading
@@ -10,7 +12,20 @@ from concurrent.futures import ThreadPoolExecutor
 
 import dexlock
 
-from place import PlaceTest, eventually
+from place import PATIENCE, PlaceTest, eventually
+
+
+def block(lock):
+    with lock:
+        yield
+
+
+def calls(lock):
+    lock.acquire()
+    try:
+        yield
+    finally:
+        lock.release()
 
 
 class NestingTest(PlaceTest):
@@ -83,6 +98,72 @@ class NestingTest(PlaceTest):
             eventually(lambda: reasons or waiting.done())
             first.release()
             self.assertTrue(waiting.result())
+
+    def test_a_holder_recognizes_itself_through_wrappers_on_any_thread(self):
+        class Wrapper:
+            def __init__(self, lock):
+                self.lock = lock
+
+            def __enter__(self):
+                self.lock.acquire()
+
+            def __exit__(self, *error):
+                self.lock.release()
+
+        def nests():
+            self.assertTrue(lock.acquire(blocking=False))
+            lock.release()
+            self.assertRaises(dexlock.Deadlock, dexlock.Lock("x").acquire)
+
+        def check():
+            for manager in Wrapper, contextlib.contextmanager(block), contextlib.contextmanager(calls), lambda x: x:
+                with manager(lock):
+                    nests()
+                with contextlib.ExitStack() as stack:
+                    stack.enter_context(manager(lock))
+                    nests()
+            for steps in block, calls:
+                for _ in steps(lock):
+                    nests()
+            self.assertTrue(all(one.acquire() for one in [lock]))
+            nests()
+            lock.release()
+
+        lock = dexlock.RLock("x")
+        check()
+        with ThreadPoolExecutor() as pool:
+            pool.submit(check).result()
+        self.assertTrue(self.is_free("x"))
+
+    def test_a_later_job_on_the_same_thread_is_a_rival(self):
+        def worker():
+            for job in iter(jobs.get, None):
+                results.put(job())
+
+        def run(job):
+            jobs.put(job)
+            return results.get(timeout=PATIENCE)
+
+        lock, jobs, results = dexlock.RLock("x"), queue.Queue(), queue.Queue()
+        threading.Thread(target=worker, daemon=True).start()
+        self.addCleanup(jobs.put, None)
+        for steps in block, calls:
+            manager = contextlib.contextmanager(steps)(lock)
+            run(manager.__enter__)
+            self.assertFalse(run(lambda: lock.acquire(blocking=False)))
+            manager.__exit__(None, None, None)
+        with ThreadPoolExecutor(1) as pool:
+            self.assertEqual([True, False], list(pool.map(lambda _: lock.acquire(blocking=False), range(2))))
+
+    def test_a_generator_that_is_dropped_releases_its_lock(self):
+        def job(steps):
+            generator = steps(dexlock.RLock("x"))
+            next(generator)
+
+        with ThreadPoolExecutor(1) as pool:
+            for steps in block, calls:
+                pool.submit(job, steps).result()
+                self.assertTrue(self.is_free("x"))
 
     def test_an_rlock_is_released_by_its_outermost_block(self):
         lock = dexlock.RLock("x")

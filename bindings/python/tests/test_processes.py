@@ -22,7 +22,7 @@ class ProcessTest(PlaceTest):
             lock.check()
 
     def test_a_stopped_agent_is_a_loss_when_the_lease_is_over(self) -> None:
-        with self.assertRaises(dexlock.Lost), dexlock.Lock("x", timeout=2) as lock:
+        with self.assertRaises(dexlock.Lost), dexlock.Lock("x", timeout=2, on_lost=id) as lock:
             self.signal_agent(signal.SIGSTOP)
             self.assertTrue(lock.lost.wait(60))
             self.assertEqual(0, lock.remaining())

@@ -1,0 +1,51 @@
+"""What the interpreter's stack says about a caller. Nothing here reads a variable of another library."""
+
+from __future__ import annotations
+
+import dis
+import inspect
+import sys
+from types import FrameType
+from typing import List, Optional
+
+# A `with` statement looks up its methods with one of these instructions, depending on the version of CPython. Other
+# interpreters do not count references, so the package cannot tell how long their statements last.
+WITH_INSTRUCTIONS = {dis.opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL")
+                     if sys.implementation.name == "cpython"}
+
+
+def stack_of(frame: Optional[FrameType]) -> List[FrameType]:
+    """Returns the frame and its callers, innermost first."""
+    frames = []
+    while frame is not None:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+def is_generator(frame: FrameType) -> bool:
+    return bool(frame.f_code.co_flags & inspect.CO_GENERATOR) and frame.f_code.co_name != "<genexpr>"
+
+
+def is_wrapper(frame: FrameType) -> bool:
+    """Returns True if the frame may hand control to its caller while it holds a lock on that caller's behalf."""
+    return frame.f_code.co_name == "__enter__" or is_generator(frame)
+
+
+def is_entering_block(frame: FrameType) -> bool:
+    """Since Python 3.14, the call of __enter__() is a separate instruction that follows the lookup."""
+    return not WITH_INSTRUCTIONS.isdisjoint(_instructions(frame)[-2:])
+
+
+def is_looping(frame: FrameType) -> bool:
+    """Returns True if a `for` statement is fetching its next item."""
+    return _instructions(frame)[-1] == dis.opmap["FOR_ITER"]
+
+
+def _instructions(frame: FrameType) -> bytes:
+    """Returns the opcodes up to the current one. Zeros are the interpreter's caches."""
+    return frame.f_code.co_code[:frame.f_lasti + 1:2].replace(b"\0", b"")

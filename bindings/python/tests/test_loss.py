@@ -1,0 +1,109 @@
+"""A synchronous block is interrupted when its lock is lost. These tests decide when the time to stop is over."""
+
+import contextlib
+import math
+import signal
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import dexlock
+
+from place import PATIENCE, PlaceTest, eventually
+
+
+def work(seconds=PATIENCE):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        with contextlib.suppress(Exception):
+            time.sleep(0.01)
+
+
+@contextlib.contextmanager
+def wrapped(lock):
+    with lock:
+        yield
+
+
+class LossTest(PlaceTest):
+
+    def setUp(self):
+        super().setUp()
+        patch = mock.patch("dexlock._interrupt.now_ms", return_value=math.inf)
+        self.clock = patch.start()
+        self.addCleanup(patch.stop)
+        self.names = ("x%d" % number for number in range(100))  # The leases of a killed agent remain.
+
+    def lock(self, kind=dexlock.Lock, **options):
+        return kind(next(self.names), timeout=3600, **options)
+
+    def lose(self):
+        self.signal_agent(signal.SIGKILL)
+
+    def test_each_kind_of_block_is_interrupted_once_on_any_thread(self):
+        def lose_and_work():
+            try:
+                self.lose()
+                work()
+            finally:
+                work(0.1)
+                finished.append(True)
+
+        def block(manager):
+            with manager:
+                lose_and_work()
+
+        def nested():
+            lock = self.lock(dexlock.RLock)
+            with lock, contextlib.suppress(Exception):
+                block(lock)
+
+        forms = [lambda: block(self.lock()), lambda: block(wrapped(self.lock())), nested,
+                 lambda: self.lock()(lose_and_work)()]
+        finished = []
+        with ThreadPoolExecutor(1) as pool:
+            for form in forms:
+                self.assertRaisesRegex(dexlock.Lost, "interrupted", form)
+                self.assertRaisesRegex(dexlock.Lost, "interrupted", pool.submit(form).result)
+        self.assertEqual(8, len(finished))
+
+    def test_a_system_call_of_the_main_thread_is_interrupted(self):
+        with self.assertRaisesRegex(dexlock.Lost, "interrupted"), self.lock():
+            self.lose()
+            subprocess.run(["sleep", "3600"])
+
+    def test_a_program_that_has_noticed_the_loss_is_left_alone(self):
+        def checks(lock):
+            with contextlib.suppress(dexlock.Lost):
+                return lock.check()
+            return True
+
+        for notices in checks, lambda lock: not lock.locked(), lambda lock: lock.lost.is_set():
+            self.clock.return_value = 0
+            with self.assertRaisesRegex(dexlock.Lost, "^the lock was lost"), self.lock() as lock:
+                self.lose()
+                eventually(lambda: notices(lock))
+                self.clock.return_value = math.inf
+                work(0.1)
+
+    def test_a_program_with_a_callback_is_left_alone(self):
+        called = threading.Event()
+        with self.assertRaisesRegex(dexlock.Lost, "^the lock was lost"), self.lock(on_lost=lambda why: called.set()):
+            self.lose()
+            self.assertTrue(called.wait(PATIENCE))
+            work(0.1)
+
+    def test_a_suspended_generator_is_interrupted_only_when_it_runs_again(self):
+        def steps():
+            with self.lock():
+                yield
+                work()
+
+        generator = steps()
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(next, generator).result()
+            self.lose()
+            pool.submit(eventually, lambda: self.clock.call_count > 3).result()
+            self.assertRaisesRegex(dexlock.Lost, "interrupted", pool.submit(next, generator).result)
