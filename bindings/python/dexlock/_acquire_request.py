@@ -33,6 +33,7 @@ class AcquireRequest:
         self.lead_ms = max(0, 2 * self.margin_ms - self.stop_timeout_ms)
         self.is_once = keys["once"] is not None
         self.records_outcome = bool(keys.pop("record_outcome", False))
+        self.is_job = self.is_once or self.records_outcome
         # The agent treats these values like a missing key.
         self.keys = encode_keys({key: value for key, value in keys.items()
                                  if value is not None and value is not False and value != []})

@@ -175,6 +175,10 @@ class Agent:
         self._may_expire.add(number)
         self.deadlines.pop(number, None)
 
+    def forget_call(self, number: int) -> None:
+        """This is enough for a request that holds no lock."""
+        self._told.pop(number, None)
+
     def forget(self, number: int) -> None:
         self._told.pop(number, None)
         self._may_expire.discard(number)

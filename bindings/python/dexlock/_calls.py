@@ -120,7 +120,7 @@ def _collector(agent: Agent, number: int, answers: List[Event], wake: Callable[[
     def on_event(event: Event) -> None:
         answers.append(event)
         if event["event"] != "waiting":
-            agent.forget(number)
+            agent.forget_call(number)
         wake()
 
     return on_event

@@ -42,8 +42,7 @@ class Claim(Turn):
         return exiting if exiting in self.scopes else None
 
     def next_to_end(self) -> Scope:
-        scopes = list(self.scopes)
-        return self.exiting_scope() or (scopes[-1] if scopes else Scope())
+        return self.exiting_scope() or (list(self.scopes) or [Scope()])[-1]
 
     def mark_released(self) -> None:
         self.is_held = False

@@ -49,33 +49,32 @@ class Wanted(NamedTuple):
 class Hold:
     """The functions are called on the agent's thread, where nobody may wait."""
 
+    token = 0
+    previous: Optional[Predecessor] = None
+    refusal: Optional[Error] = None
+    loss = ""  # why
+    wanted: Optional[Wanted] = None  # the latest
+    _on_wanted: Optional[Callable[[Wanted], None]] = None
+    job_done = False
+    interrupted = False  # The work was cut short, and may have left threads or children running.
+    seen_expired = False  # The latest time that the work checked, the lease had expired.
+    is_in_use = False  # The work may have started.
+    is_in_block = False  # The outcome of a `with` block is not known yet.
+    is_loss_noticed = False  # The program is stopping by itself, so it must not be interrupted.
+    stop_at = 0  # After a loss, the block is interrupted at this time.
+    work: Optional[Work] = None  # This finds the block's threads.
+    _is_deferred = False  # A thread releases the lock when the work has ended.
+    _first_expiry = 0
+    _failure_status = 1
+    _is_forgotten = False
+
     def __init__(self, agent: Agent, scopes: _owners.Scopes, settled: Callable[[], None],
                  lost: Callable[[Hold], None], waiting: Optional[Callable[[str], object]]) -> None:
         self.agent = agent
         self.process = agent.program
-        self.token = 0
         self.tokens: Dict[str, int] = {}
-        self.previous: Optional[Predecessor] = None
-        self.refusal: Optional[Error] = None
-        self.loss = ""  # why
-        self.wanted: Optional[Wanted] = None  # the latest
         self._unheard: queue.SimpleQueue[Wanted] = queue.SimpleQueue()
-        self._on_wanted: Optional[Callable[[Wanted], None]] = None
-        self.job_done = False
-        self.interrupted = False  # The work was cut short, and may have left threads or children running.
-        self.seen_expired = False  # The latest time that the work checked, the lease had expired.
-        self.is_in_use = False  # The work may have started.
-        self.is_in_block = False  # The outcome of a `with` block is not known yet.
-        self.is_loss_noticed = False  # The program is stopping by itself, so it must not be interrupted.
-        self.stop_at = 0  # After a loss, the block is interrupted at this time.
-        self.work: Optional[Work] = None  # This finds the block's threads.
-        self._is_deferred = False  # A thread releases the lock when the work has ended.
         self._scopes = scopes
-        self._first_expiry = 0
-        self._is_job = False
-        self._is_once = False
-        self._records_outcome = False
-        self._failure_status = 1
         self._number = agent.new_id()
         self._settled = settled
         self._lost = lost
@@ -84,9 +83,6 @@ class Hold:
     def begin(self, request: AcquireRequest) -> None:
         self._request = request
         self.agent.leads[self._number] = request.lead_ms
-        self._is_once = request.is_once
-        self._records_outcome = request.records_outcome
-        self._is_job = request.is_once or request.records_outcome
         self.agent.ask_encoded(self._number, "acquire", self._on_event, request.keys)
 
     def wait(self, settled: Flag, expected: Optional[float]) -> None:
@@ -100,6 +96,8 @@ class Hold:
 
     def give_up(self) -> None:
         """Ends whatever an exception has left of the request, without waiting. This can be repeated."""
+        if self._is_forgotten:
+            return
         self.interrupted = self.interrupted or self.is_in_block
         if not (self.is_in_use and self._defer_release()):
             self._end_request()
@@ -172,7 +170,7 @@ class Hold:
             # A dropped generator is how a block learns that the request around it was canceled.
             self.interrupted = (bool(self.loss) or is_interruption(error)
                                 or (self.work is not None and isinstance(error, GeneratorExit)))
-        if isinstance(error, SystemExit) and not error.code and self._is_job and not self.job_done:
+        if isinstance(error, SystemExit) and not error.code and self._request.is_job and not self.job_done:
             try:
                 warn("the job is not recorded as done, because sys.exit() has ended its block; if it has finished, "
                      "call mark_done() before you exit")
@@ -185,9 +183,9 @@ class Hold:
 
         The agent decides whether the lock is still held. The deadline that is known here can be out of date.
         """
-        if self._is_job and self.seen_expired and self.remaining() <= 0 and not self.loss:
+        if self._request.is_job and self.seen_expired and self.remaining() <= 0 and not self.loss:
             self.loss = "its lease had expired when the job last checked, so the job is not recorded as done"
-        self.job_done = self._is_job and not self.loss
+        self.job_done = self._request.is_job and not self.loss
 
     def release(self) -> None:
         """The lock is free when this returns; or later, if work is left or too few lock servers answer."""
@@ -226,13 +224,14 @@ class Hold:
         if isinstance(error, Lost) and not self.loss:
             call_shielded(lambda: self._lose(str(error), 0))
         elif self.job_done and not self.loss:
-            if self._is_once:
+            if self._request.is_once:
                 raise error
             warn("the job's success may not have been recorded: %s" % error)
 
     def forget(self) -> None:
         _owners.unregister(self)
         self.agent.forget(self._number)
+        self._is_forgotten = True
 
     def _defer_release(self) -> bool:
         """Returns True if threads may still be working. The agent then keeps renewing until they have finished."""
@@ -262,11 +261,11 @@ class Hold:
 
     def _release_keys(self) -> Dict[str, Any]:
         keys: Dict[str, Any] = {}
-        if self.job_done and self._is_once:
+        if self.job_done and self._request.is_once:
             keys["done"] = True
         if self.interrupted:
             keys["unless_children" if _has_permanent_children() else "after_children"] = True
-        if self._records_outcome:
+        if self._request.records_outcome:
             keys["exit_status"] = 0 if self.job_done else self._failure_status
         return keys
 

@@ -79,8 +79,9 @@ class Owner:
                                          and (self._base is None or self._base in frames))
 
     def _examine(self, stack: List[FrameType]) -> None:
-        self.blocks += [id(outer) for inner, outer in zip(itertools.takewhile(is_wrapper, stack), stack[1:])
-                        if inner.f_code.co_name == "__enter__" and is_entering_block(outer)]
+        for inner, outer in zip(itertools.takewhile(is_wrapper, stack), stack[1:]):
+            if inner.f_code.co_name == "__enter__" and is_entering_block(outer):
+                self.blocks.append(id(outer))
         if self.task is not None:
             return
         if _mark.get()[0] is not self.thread:
