@@ -29,6 +29,7 @@ nav:
       - docs/shell-client.md
       - Python: bindings/python/README.md
       - Node.js: bindings/node/README.md
+      - Go: bindings/go/README.md
       - docs/library.md
   - Store locks:
       - docs/servers.md

@@ -17,6 +17,7 @@ variables() {
     grep -rlZ getenv src | xargs -0 grep -zohE "(name :|call_context\()\s*\{[^}]*\}" | grep -aoE "\"$name\""
     grep -ohE "environ(\.get\(|\[)\"$name" bindings/python/dexlock/*.py
     grep -ohE "env\.$name" bindings/node/*.cjs
+    grep -ohE "Getenv\(\"$name" --exclude='*_test.go' bindings/go/*.go
     grep -ohE "DEXLOCK_$name" bindings/sh/bin/*
   } | tr -d '"' | grep -oE '\w+$' | sort -u
 }
