@@ -1,6 +1,7 @@
 """Compares one acquire and release from Python with redis-py's Lock on one durable Redis server.
 
-bench/peers imports this module, which runs itself as the client of each round. bench/README.md explains the method.
+bench/peers and bench/languages import this module, which runs itself as the client of each round. bench/README.md
+explains the method.
 """
 
 import importlib
@@ -27,15 +28,19 @@ def python_with_redis() -> str:
     raise NotMeasured("redis-py is not installed (packaging/install-packages bench)")
 
 
-def python_round(python: str, service: Service, seconds: float) -> float:
-    """Returns the median milliseconds of a cycle in a new client process."""
+def client_round(client: list[str], service: Service, seconds: float) -> float:
+    """Returns the median milliseconds of a cycle, which a new client process prints."""
     environment = dict(service.environment(), PYTHONPATH=str(PACKAGE),
                        DEXLOCK_PROGRAM=os.path.join(os.path.dirname(service.bench), "dex-lock"))
-    done = subprocess.run([python, "-B", __file__, service.name, str(service.ports[0]), str(seconds)],
-                          env=environment, capture_output=True, text=True, timeout=seconds + SPARE_SECONDS)
+    done = subprocess.run([*client, str(seconds)], env=environment, capture_output=True, text=True,
+                          timeout=seconds + SPARE_SECONDS)
     if done.returncode != 0:
         raise NotMeasured(done.stderr.strip()[-200:] or "status %d" % done.returncode)
     return float(done.stdout)
+
+
+def python_round(python: str, service: Service, seconds: float) -> float:
+    return client_round([python, "-B", __file__, service.name, str(service.ports[0])], service, seconds)
 
 
 def native_round(ours: Service, seconds: float) -> float:

@@ -20,6 +20,8 @@ SERVERS = 3
 START_LIMIT = 60
 SPARE_SECONDS = 60  # what a figure may take besides its own seconds
 READY_PAUSE = 0.02
+# The tests have small WAL segments and buffers. These settings restore PostgreSQL's usual sizes.
+POSTGRESQL_SIZES = ("shared_buffers=128MB", "min_wal_size=80MB", "max_wal_size=1GB")
 
 
 class NotMeasured(Exception):
