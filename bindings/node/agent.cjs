@@ -5,7 +5,7 @@ const {spawn} = require("node:child_process");
 const {clearTimeout, setTimeout} = require("node:timers");
 const {isMainThread} = require("node:worker_threads");
 
-const {pause, requireSameClock, uptime} = require("./clock.cjs");
+const {monotonicTime, pause, requireSameClock, uptime} = require("./clock.cjs");
 const {DexLockError, checked} = require("./errors.cjs");
 const {AgentOutput} = require("./output.cjs");
 const {PROTOCOL, STARTS_MAX, cannotRun, chooseProgram, isServiceSignal} = require("./program.cjs");
@@ -27,6 +27,7 @@ const TIMER_MAX = 2 ** 31 - 1; // ms
 const USUAL_ANSWER_TIME = 5000; // ms
 const PING_PERIOD = 250; // ms
 const SILENT_PERIODS_MAX = 12;
+const CATCH_UP_PERIOD = 40; // ms
 const EXIT_LIMIT = 2000; // ms
 const EXIT_POLL = 2; // ms
 
@@ -253,6 +254,7 @@ class Agent {
    */
   async compareClocks(lock) {
     const asked = uptime();
+    this.#caughtUpAt = monotonicTime(); // The answer comes after all earlier events.
     const {remaining_ms: left, deadline_ms: deadline} = await this.call({do: "remaining", lock});
     if (deadline !== null) {
       requireSameClock(asked, deadline - left);
@@ -267,8 +269,8 @@ class Agent {
 
   /** Handles the events that the event loop has not read yet, and returns false if there were none. */
   catchUp() {
-    const now = uptime();
-    if (now === this.#caughtUpAt) {
+    const now = monotonicTime();
+    if (now - this.#caughtUpAt < CATCH_UP_PERIOD) {
       return false;
     }
     this.#caughtUpAt = now;

@@ -35,10 +35,15 @@ function openUptime() {
   }
 }
 
+/** Returns milliseconds. This is cheaper than uptime(), but may stop while the machine sleeps. */
+function monotonicTime() {
+  return Number(nanoseconds() / 1_000_000n);
+}
+
 /** Returns the milliseconds since boot, rounded down by at most 10. */
 function uptime() {
   if (platform === "darwin") {
-    return Number(nanoseconds() / 1_000_000n); // There, libuv reads mach_continuous_time(), as the agent does.
+    return monotonicTime(); // There, libuv reads mach_continuous_time(), as the agent does.
   }
   if (platform !== "linux") {
     throw unusableClock("it has no clock there that counts the time during which the machine sleeps");
@@ -69,4 +74,4 @@ function pause(time) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, time);
 }
 
-module.exports = {pause, requireSameClock, uptime};
+module.exports = {monotonicTime, pause, requireSameClock, uptime};

@@ -16,7 +16,7 @@ const {beforeSigterm} = require("./sigterm.cjs");
 /** @typedef {import("./dexlock.d.cts").LockOptions} LockOptions */
 /** @typedef {import("./dexlock.d.cts").Wanted} Wanted */
 
-const BACKLOG_PAUSE = 50; // ms for the agent to write more events after the event loop was blocked
+const BACKLOG_PAUSE = 50; // ms for the agent to write more events after a blocked event loop; at least CATCH_UP_PERIOD
 
 // Node.js 18 and 20 define the symbol only in the main context, not in those of Jest.
 /** @type {typeof Symbol.asyncDispose} */
