@@ -174,7 +174,7 @@ All times are in seconds, rounded up to the nearest millisecond.
 - **SIGKILL** is when `run` kills a command that is still running, counted from the same moment.
 - **Longest outage** is how long the lock servers can be unreachable before `run` or failover may
   stop your job. It assumes that the outage begins just before a renewal, and includes the time to
-  reconnect and renew. A program that uses a library can work until the end of its lease.
+  reconnect and renew. A program that uses a library can work until about the end of its lease.
 - **Takeover** is how long a waiter must see no renewal before it can take the lock.
 
 The takeover time allows for the clocks of the holder and the waiter to run fast or slow by up to
