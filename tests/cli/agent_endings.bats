@@ -39,7 +39,7 @@ is_free() { # NAME
 @test "a lock is released if no work can be left" {
   program killed acquire kill
   program exited acquire-stoppable exiting exit
-  program closed child pause acquire-stoppable close
+  program closed child pause acquire-stoppable close child
   for name in killed exited closed; do
     agent_ends "$name"
     is_free "$name"
@@ -52,19 +52,22 @@ is_free() { # NAME
   program parent child acquire kill
   program recent acquire child kill
   program exited acquire child exiting exit
-  program closed acquire child close
+  program orphaned acquire orphan exiting close
   program forked acquire fork kill
   program slowly acquire fork close-output kill
-  for name in stoppable promised parent recent exited closed forked slowly; do
+  for name in stoppable promised parent recent exited orphaned forked slowly; do
     agent_ends "$name"
     is_held "$name" || { echo "$name was released" && false; }
   done
 }
 
 # bats test_tags=timed
-@test "the agent allows a moment for a program and its children to exit" {
+@test "the agent follows a program and its children within a second" {
   program served acquire servant exiting close-and-exit
   program unwound acquire-stoppable close-and-die
+  program closed acquire child work close
+  agent_ends closed
+  is_held closed
   agent_ends served
   agent_ends unwound
   is_free served
@@ -72,10 +75,13 @@ is_free() { # NAME
 }
 
 @test "after a cancellation, the lock is kept until the children of its work have ended" {
-  program job child pause acquire daemon child release-after-children
+  program job child pause acquire daemon child orphan release-after-children child await-release
   eventually grep -q '"waiting","id":2,"lock":1,"why":"lock job stays held until the child process .* (sleep) has exited' job.out
+  eventually awk 'END { exit NR != 4 }' job.children
+  kill "$(sed -n 3p job.children)"
   is_held job
-  kill "$(tail -n 1 job.children)"
+  run -1 grep '"released"' job.out
+  kill "$(<job.orphan)"
   eventually grep -q '"released","id":2' job.out
   is_free job
 }

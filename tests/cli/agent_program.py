@@ -19,6 +19,10 @@ children = []
 
 def ask(reply, **keys):
     agent.stdin.write(json.dumps(keys).encode() + b"\n")
+    read_until(reply)
+
+
+def read_until(reply):
     for line in agent.stdout:
         print(line.decode(), end="", flush=True)
         if json.loads(line)["event"] == reply:
@@ -48,13 +52,16 @@ STEPS = {
     "acquire": acquire,
     "acquire-stoppable": lambda: acquire(stop_timeout_ms=1000),
     "acquire-reporting": lambda: acquire(stop_timeout_ms=1000, reports_exit=True),
-    "release-after-children": lambda: ask("released", id=2, do="release", lock=1, after_children=True),
+    "release-after-children": lambda: ask("waiting", id=2, do="release", lock=1, after_children=True),
+    "await-release": lambda: read_until("released"),
     "exiting": lambda: ask("noted", id=3, do="exiting"),
     "child": lambda: start("sleep", "3600"),
     "daemon": lambda: start("sleep", "3600", start_new_session=True),
+    "orphan": lambda: subprocess.run(["sh", "-c", f"sleep 3600 & echo $! >{name}.orphan"], check=True),
     "servant": lambda: start("cat", stdin=subprocess.PIPE),  # It exits right after its parent.
     "fork": fork,
     "pause": lambda: time.sleep(0.05),  # Start times have a resolution of 10 ms.
+    "work": lambda: time.sleep(1),  # The agent lists the children meanwhile.
     "close": agent.stdin.close,
     "close-output": lambda: (agent.stdout.close(), time.sleep(0.3)),
     "close-and-exit": lambda: (agent.stdin.close(), agent.stdout.read(), os._exit(0)),

@@ -100,19 +100,24 @@ class AgentLoop {
   void run() {
     while (!over_) {
       const auto children_due = locks_.watch_children();
+      if (open_at_ != children_.tracked_at() && !has_input_hung_up()) {
+        open_at_ = children_.tracked_at();
+      }
       step(earlier_of(locks_.tell_deadlines(), children_due));
     }
   }
 
   // Releases the locks whose work has ended. Returns false if that was not confirmed in time.
   bool end() {
-    locks_.end(find_ending());
+    locks_.end(find_ending(), open_at_);
     nanoseconds progress_at = boot_time();
+    // A container may end with the program, so its children get most of their time before that.
+    const nanoseconds close_at = progress_at + milliseconds(is_in_container() ? 700 : 0);
     milliseconds limit = kAgentEndLimit;
     std::size_t left = locks_.left();
     while ((left > 0 || !output_.empty()) && boot_time() < progress_at + limit) {
       const auto children_due = locks_.watch_children();
-      if (locks_.only_waits_for_children() && output_.empty()) {
+      if (locks_.only_waits_for_children() && output_.empty() && boot_time() >= close_at) {
         close_output();
       }
       step(locks_.left() < left ? boot_time() : earlier_of(progress_at + limit, children_due));
@@ -154,6 +159,11 @@ class AgentLoop {
             (waiting[1].revents & (POLLERR | POLLHUP)) != 0;
   }
 
+  static bool has_input_hung_up() {
+    pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
+    return ::poll(&input, 1, 0) != 0;
+  }
+
   // Waits until the program has exited, or else until `other` reports a hang-up.
   [[nodiscard]] bool program_exits_within(milliseconds limit, int other = -1) const {
     std::array<pollfd, 2> waiting{{{.fd = program_.get(), .events = POLLIN, .revents = 0},
@@ -170,8 +180,7 @@ class AgentLoop {
     constexpr milliseconds kUnwinding{500};
     if (!has_input_ended_) {
       const bool has_exited = program_exits_within(kDying, STDIN_FILENO);
-      pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
-      if (::poll(&input, 1, 0) == 0) {
+      if (!has_input_hung_up()) {
         return has_exited ? forked : gone;
       }
       while (input_.read(take_)) {  // The last request may be a release, or `exiting`.
@@ -223,6 +232,7 @@ class AgentLoop {
   };
   bool over_ = false;
   bool has_input_ended_ = false;
+  std::uint64_t open_at_ = 0;  // The input was still open after the listing of this time.
 };
 
 }  // namespace
@@ -251,7 +261,7 @@ examples:
   }
   if (!outlived.empty()) {
     outlive(outlived);
-    return static_cast<int>(ExitStatus::ok);
+    return 128 + SIGTERM;  // Process 1 cannot die of its own signal.
   }
   const pid_t program = ::getppid();
   leave_signals_to_program();

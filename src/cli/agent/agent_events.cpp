@@ -26,11 +26,6 @@ JsonObject lock_event(const std::string& event, AgentId id) {
   return event_object(event, id).add("lock", id);
 }
 
-bool is_in_container() {
-  const std::string space = namespace_name("pid");
-  return space.starts_with("pid:") && space != "pid:[4026531836]";  // This is the machine's own.
-}
-
 std::string refusal(std::optional<AgentId> id, const std::string& error, const std::string& text) {
   return event_object("refused", id)
       .add("error", error)
@@ -124,6 +119,11 @@ TimeLeft left_of(const Lease& lease, std::chrono::nanoseconds requested_at) {
   return {.remaining = std::chrono::floor<milliseconds>(sure),
           .deadline = std::chrono::floor<milliseconds>(now + sure),
           .valid = std::chrono::floor<milliseconds>(elapsed + sure)};
+}
+
+bool is_in_container() {
+  const std::string space = namespace_name("pid");
+  return space.starts_with("pid:") && space != "pid:[4026531836]";  // This is the machine's own.
 }
 
 std::string hello_event(const std::string& version, const std::vector<std::string>& variables) {

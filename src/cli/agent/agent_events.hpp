@@ -1,6 +1,6 @@
 // The events of `dex-lock agent`, each a line of JSON without its newline: docs/reference/agent.md.
 //
-// Threads: pure functions, but for left_of(), which reads the clock.
+// Threads: any.
 #pragma once
 
 #include <chrono>
@@ -28,6 +28,8 @@ struct TimeLeft {
 };
 // `requested_at` is by monotonic_time().
 [[nodiscard]] TimeLeft left_of(const Lease& lease, std::chrono::nanoseconds requested_at);
+
+[[nodiscard]] bool is_in_container();
 
 [[nodiscard]] std::string hello_event(const std::string& version,
                                       const std::vector<std::string>& variables);

@@ -39,7 +39,9 @@ std::size_t agent_locks_max() {
 constexpr int kLooks = 5;          // in each timeout
 constexpr int kLooksTogether = 2;  // those that are due within this part of the time between
 
-bool may_be_any(const ChildWaits::Running& running) { return !running || !running->empty(); }
+bool may_be_any(const ChildWaits::Running& running) {
+  return !running || !running->listed.empty() || !running->orphans.empty();
+}
 
 std::string first_name_of(const Lease& lease) { return lease.tokens().begin()->first; }
 
@@ -303,19 +305,34 @@ void AgentLocks::release_after_children(AgentId id, ReleaseRequest request) {
   }
   request.after_children = false;
   const auto then = [this, id, request](bool ended) {
-    ended ? carry_out(id, request) : carry_out(id, AbandonRequest{request.lock});
+    ended || request.done ? carry_out(id, request) : carry_out(id, AbandonRequest{request.lock});
   };
-  if (const auto why = child_waits_.add(
-          request.lock, {first_name_of(*lock->lease), lock->first_child_start, false, then},
-          children_.running())) {
+  const std::uint64_t granted = lock->first_child_start;
+  if (const auto why = child_waits_.add(request.lock,
+                                        {.name = first_name_of(*lock->lease),
+                                         .granted = granted,
+                                         .since = granted,
+                                         .counts_daemons = false,
+                                         .then = then},
+                                        children_.running(granted))) {
     output_.put(deferred_event(id, request.lock, *why));
   }
 }
 
+ChildWaits::Running AgentLocks::running_children() {
+  std::optional<std::uint64_t> oldest;
+  for (const auto& [id, lock] : locks_) {
+    if (lock.lease) {
+      oldest = std::min(oldest.value_or(lock.first_child_start), lock.first_child_start);
+    }
+  }
+  return oldest ? children_.running(*oldest) : std::nullopt;
+}
+
 void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
-  if (request.after_children && !request.done) {
+  if (request.after_children) {
     release_after_children(id, request);
-  } else if (request.unless_children && !request.done && may_be_any(children_.running())) {
+  } else if (request.unless_children && !request.done && may_be_any(running_children())) {
     carry_out(id, AbandonRequest{request.lock});
   } else if (const Lock* lock = held(id, request.lock)) {
     auto limit = request.limit;
@@ -537,14 +554,14 @@ std::optional<nanoseconds> AgentLocks::watch_children() {
 }
 
 bool AgentLocks::depends_on_ending() {
-  const ChildWaits::Running running = locks_.empty() ? std::nullopt : children_.running();
+  const ChildWaits::Running running = running_children();
   return !exiting_ && std::ranges::any_of(locks_, [&](const auto& entry) {
     const Lock& lock = entry.second;
     return lock.lease && !lock.reports_exit && (lock.has_stop_timeout || may_be_any(running));
   });
 }
 
-void AgentLocks::end(Ending ending) {
+void AgentLocks::end(Ending ending, std::uint64_t open_at) {
   ending_ = true;
   observed_.clear();
   reservations_.cancel_all();
@@ -556,7 +573,7 @@ void AgentLocks::end(Ending ending) {
       held_ones.push_back(id);
     }
   }
-  const ChildWaits::Running running = held_ones.empty() ? std::nullopt : children_.running();
+  const ChildWaits::Running running = running_children();
   for (const AgentId id : held_ones) {
     const auto finish = [this, id](bool has_work_ended) {
       if (!has_work_ended) {
@@ -569,14 +586,19 @@ void AgentLocks::end(Ending ending) {
       });
     };
     const Lock& lock = locks_.at(id);
-    // A program that continues can look after the children that it had before the lock.
+    // A program that continues looks after the children that it had before the lock. It may also
+    // have started its next command by now.
     const bool continues = ending == Ending::closed && !lock.reports_exit && !exiting_;
     if (ending == Ending::forked || (lock.has_stop_timeout && !continues && !exiting_)) {
       finish(false);
     } else {
-      child_waits_.add(
-          id, {first_name_of(*lock.lease), continues ? lock.first_child_start : 0, true, finish},
-          running);
+      ChildWaits::Wait wait{
+          .name = first_name_of(*lock.lease), .granted = lock.first_child_start, .then = finish};
+      if (continues) {
+        wait.since = lock.first_child_start;
+        wait.before = open_at;
+      }
+      child_waits_.add(id, std::move(wait), running);
     }
   }
 }

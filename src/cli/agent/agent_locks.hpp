@@ -56,7 +56,8 @@ class AgentLocks {
   // Returns true if end() would treat a lock differently after `closed` and after `gone`.
   [[nodiscard]] bool depends_on_ending();
   // Withdraws all requests, and releases the locks whose work has ended. The others expire.
-  void end(Ending ending);
+  // Children with a start time before `open_at` are known to have begun while the input was open.
+  void end(Ending ending, std::uint64_t open_at);
   // Returns true if all that is left are locks that wait for children.
   [[nodiscard]] bool only_waits_for_children() const {
     return child_waits_.size() > 0 && child_waits_.size() == left();
@@ -124,6 +125,7 @@ class AgentLocks {
   // Calls `action` once no request uses the lease.
   void when_unused(AgentId id, std::function<void()> action);
   void abandon(AgentId id, std::function<void()> done);
+  [[nodiscard]] ChildWaits::Running running_children();
   void release_after_children(AgentId id, ReleaseRequest request);
   [[nodiscard]] bool is_held(AgentId id, const Lock& lock) const;
   static TimeLeft time_left(const Lock& lock) { return left_of(*lock.lease, lock.requested_at); }

@@ -16,26 +16,45 @@ constexpr std::chrono::seconds kChildWarningDelay{10};
 
 }  // namespace
 
-std::optional<std::string> ChildWaits::reason(const Wait& wait, const Running& running) const {
+std::optional<std::string> ChildWaits::reason(Pending& pending, const Running& running,
+                                              bool is_first) const {
   if (!running) {
     return std::nullopt;
   }
-  const auto child = std::ranges::find_if(*running, [&](const ProcessStat& process) {
-    return process.start >= wait.since && (wait.counts_daemons || !children_.is_daemon(process));
-  });
-  if (child == running->end()) {
+  const Wait& wait = pending.wait;
+  std::set<pid_t> counted;
+  const ProcessStat* named = nullptr;
+  const auto count_if = [&](const ProcessStat& process, bool belongs) {
+    if (belongs && process.start >= wait.since &&
+        (wait.counts_daemons || !children_.is_daemon(process))) {
+      counted.insert(process.pid);
+      named = named != nullptr ? named : &process;
+    }
+  };
+  for (const ProcessStat& process : running->listed) {
+    count_if(process, is_first ? process.start < wait.before
+                               : pending.counted.contains(process.pid) ||
+                                     pending.counted.contains(process.parent) ||
+                                     counted.contains(process.parent));
+  }
+  for (const ProcessStat& process : running->orphans) {
+    count_if(process, !is_first || process.start < wait.before);
+  }
+  pending.counted = std::move(counted);
+  if (named == nullptr) {
     return std::nullopt;
   }
   return fmt::format("lock {} stays held until the child process {} ({}) has exited", wait.name,
-                     child->pid, child->command);
+                     named->pid, named->command);
 }
 
 std::optional<std::string> ChildWaits::add(AgentId lock, Wait wait, const Running& running) {
-  auto why = reason(wait, running);
+  Pending pending{std::move(wait), boot_time() + kChildWarningDelay};
+  auto why = reason(pending, running, true);
   if (why) {
-    waits_.emplace(lock, Pending{std::move(wait), boot_time() + kChildWarningDelay});
+    waits_.emplace(lock, std::move(pending));
   } else {
-    wait.then(running.has_value());
+    pending.wait.then(running.has_value());
   }
   return why;
 }
@@ -45,10 +64,12 @@ std::optional<std::chrono::nanoseconds> ChildWaits::check() {
     return std::nullopt;
   }
   if (const auto now = boot_time(); now >= due_) {
-    const Running running = children_.running();
+    const auto granted = [](const auto& entry) { return entry.second.wait.granted; };
+    const Running running =
+        children_.running(granted(*std::ranges::min_element(waits_, {}, granted)));
     for (auto next = waits_.begin(); next != waits_.end();) {
       const auto one = next++;
-      const auto why = reason(one->second.wait, running);
+      const auto why = reason(one->second, running, false);
       if (!why || now >= give_up_at_) {
         waits_.extract(one).mapped().wait.then(running && !why);
       } else if (now >= one->second.warn_at) {

@@ -6,10 +6,11 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "cli/agent/agent_request.hpp"
 #include "cli/agent/program_children.hpp"
@@ -19,13 +20,17 @@ namespace dexlock {
 class ChildWaits {
  public:
   struct Wait {
-    std::string name;         // This is the lock's name.
-    std::uint64_t since = 0;  // Children with an earlier start time do not count.
+    std::string name;           // This is the lock's name.
+    std::uint64_t granted = 0;  // This is the start time of a child that began with the grant.
+    // The running children count if their start time is in this range. Of those that start later,
+    // only their descendants do, because the program may have other work.
+    std::uint64_t since = 0;
+    std::uint64_t before = std::numeric_limits<std::uint64_t>::max();
     bool counts_daemons = true;
     // `ended` is false if the children cannot be known, or if the time is up.
     std::function<void(bool ended)> then;
   };
-  using Running = std::optional<std::vector<ProcessStat>>;
+  using Running = std::optional<ProgramChildren::Running>;
 
   explicit ChildWaits(ProgramChildren& children) : children_(children) {}
 
@@ -43,9 +48,11 @@ class ChildWaits {
   struct Pending {
     Wait wait;
     std::chrono::nanoseconds warn_at;
+    std::set<pid_t> counted{};
   };
 
-  [[nodiscard]] std::optional<std::string> reason(const Wait& wait, const Running& running) const;
+  // Updates the counted children, and names one of them.
+  std::optional<std::string> reason(Pending& pending, const Running& running, bool is_first) const;
 
   ProgramChildren& children_;
   std::map<AgentId, Pending> waits_;

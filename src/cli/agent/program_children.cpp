@@ -21,7 +21,8 @@ constexpr std::uint64_t kExitingFlag = 0x4;  // Linux sets it before it closes t
 
 // Each worker thread of a program has an agent of its own. Neither it nor its ssh clients are work.
 bool is_agent(const ProcessStat& process) {
-  if (process.command != "dex-lock") {
+  static const std::string kOwnName = read_own_stat().value_or(ProcessStat()).command;
+  if (process.command != "dex-lock" && process.command != kOwnName) {
     return false;
   }
   const std::string arguments = read_arguments(process.pid);
@@ -47,12 +48,14 @@ ProgramChildren::ProgramChildren(pid_t program) {
   const ReadFailures failures;
   program_ = read_process_stat(program);
   listed_at_ = program_ ? program_->start : 0;
+  executable_ = executable_of(program);
   is_program_unknown_ = failures.any();
 }
 
 std::chrono::nanoseconds ProgramChildren::track() {
   if (boot_time() >= due_) {
     list();
+    tracked_at_ = listed_at_;
     due_ = boot_time() + kListingPeriod;
   }
   return due_;
@@ -90,6 +93,7 @@ bool ProgramChildren::list() {
     return false;
   }
   program_ = program;
+  group_ = ::getpgid(program->pid);
   listed_ = std::move(found);
   listed_at_ = began;
   return true;
@@ -103,17 +107,45 @@ bool ProgramChildren::is_recent_orphan(const ProcessStat& process) const {
           std::ranges::find(listed_, process.session, &ProcessStat::session) != listed_.end());
 }
 
-std::optional<std::vector<ProcessStat>> ProgramChildren::running() {
+// Orphans go to process 1 or to another ancestor, and keep their process group. The program's
+// siblings may have that group too, as the workers of a web server do.
+std::vector<ProcessStat> ProgramChildren::orphans_of_group(std::uint64_t since) const {
+  std::set<pid_t> adopters{1};
+  for (auto next = program_;
+       next && next->parent > 1 && (next = read_process_stat(next->parent));) {
+    if (::getpgid(next->pid) != group_) {
+      adopters.insert(next->pid);
+    }
+  }
+  adopters.erase(program_->pid);
+  std::vector<ProcessStat> found;
+  for (const pid_t adopter : adopters) {
+    for (const pid_t pid : children_of(adopter).value_or(std::vector<pid_t>{})) {
+      const bool is_candidate = ::getpgid(pid) == group_ && pid != program_->pid;
+      const auto process = is_candidate ? read_process_stat(pid) : std::nullopt;
+      if (process && process->start >= since && process->start > program_->start &&
+          (adopter != program_->parent || executable_of(pid) != executable_)) {
+        found.push_back(*process);
+      }
+    }
+  }
+  return found;
+}
+
+std::optional<ProgramChildren::Running> ProgramChildren::running(std::uint64_t since) {
   const ReadFailures failures;
   const bool is_complete = list();
-  std::vector<ProcessStat> found;
-  std::ranges::copy_if(listed_, std::back_inserter(found), is_still_running);
-  if (!is_complete) {
-    std::ranges::copy_if(all_processes(), std::back_inserter(found), [this](const auto& process) {
-      return is_recent_orphan(process) && !has_ended(process);
-    });
+  Running found{.listed = {}, .orphans = {}};
+  std::ranges::copy_if(listed_, std::back_inserter(found.listed), is_still_running);
+  if (group_ > 0) {
+    found.orphans = orphans_of_group(since);
   }
-  std::erase_if(found, is_agent);
+  if (!is_complete) {
+    std::ranges::copy_if(all_processes(), std::back_inserter(found.orphans),
+                         [this](const auto& process) { return is_recent_orphan(process); });
+  }
+  std::erase_if(found.listed, is_agent);
+  std::erase_if(found.orphans, [](const auto& one) { return has_ended(one) || is_agent(one); });
   return failures.any() || is_program_unknown_ ? std::nullopt : std::optional(std::move(found));
 }
 
