@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import gc
 import importlib
-import math
 import sys
 import time
 from typing import TYPE_CHECKING, Any, Dict, List
@@ -68,7 +67,7 @@ class _Pool:
                 await self._anyio.sleep(CHECK_PERIOD)
                 now = time.monotonic()
                 self.claims = {claim: since if claim.is_held else now for claim, since in self.claims.items()
-                               if claim.scopes and (claim.owner.is_in_generator or not claim.is_held)}
+                               if claim.scopes and (claim.owner.outlives_job or not claim.is_held)}
                 self._resize(sum([not claim.is_held for claim in self.claims]))
                 await self._free_dropped_generators([now - since for since in self.claims.values()], now)
         finally:
@@ -78,18 +77,17 @@ class _Pool:
         """Adds a thread for each waiter.
 
         If AnyIO 3 raises a limit while jobs are queued, it leaves their entries in the queue, where they block later
-        jobs until the earlier ones have ended. A pool that is starving therefore has no limit until its queue is empty.
+        jobs. Only another raise admits those, and the entries remain forever if the limit drops meanwhile.
         """
         state = self._limiter.statistics()
         if state.total_tokens != self._last_total:  # The program has set a new limit.
             self._limit = state.total_tokens
-        is_starving = state.borrowed_tokens - waiters < min(waiters, self._limit)
-        if not state.tasks_waiting:
-            self._limiter.total_tokens = self._limit + waiters
-        elif is_starving or state.total_tokens == math.inf:
-            self._limiter.total_tokens = 1
-            self._limiter.total_tokens = math.inf
-        self._last_total = self._limiter.total_tokens
+        total = self._limit + waiters
+        if state.tasks_waiting:
+            unused = max(0, total - state.borrowed_tokens)
+            total = max(total, state.total_tokens)
+            self._limiter.total_tokens = max(1, total - unused)
+        self._limiter.total_tokens = self._last_total = total
 
     async def _free_dropped_generators(self, ages: List[float], now: float) -> None:
         """An idle worker may refer to its last job, and an idle program never collects its reference cycles."""

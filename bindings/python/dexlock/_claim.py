@@ -8,6 +8,7 @@ import inspect
 import sys
 import threading
 import weakref
+from types import FrameType
 from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 from ._cleanup import reference_to, run_to_end, unwatch, watch
@@ -76,6 +77,11 @@ class Scope:
     def last_hold(self) -> Optional[Hold]:
         """Returns the hold if it ends with this scope."""
         return self.claim.hold if self.claim is not None and len(self.claim.scopes) == 1 else None
+
+    def has_left_block(self, top: Optional[FrameType]) -> bool:
+        """Returns True if the `with` statement has already called __exit__. `top` is its thread's innermost frame."""
+        return self.anchor is not None and (self.anchor() is None or (
+            top is not None and top.f_code is _exit_block.__code__ and top.f_locals["scope"] is self))
 
     def end(self) -> None:
         run_to_end(self._leave_claim)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dis
 import inspect
 import sys
@@ -44,6 +45,27 @@ def is_entering_block(frame: FrameType) -> bool:
 def is_looping(frame: FrameType) -> bool:
     """Returns True if a `for` statement is fetching its next item."""
     return _instructions(frame)[-1] == dis.opmap["FOR_ITER"]
+
+
+def is_exit_stack(frame: FrameType) -> bool:
+    return frame.f_code is contextlib.ExitStack.enter_context.__code__
+
+
+def driver_of(stack: List[FrameType]) -> Optional[FrameType]:
+    """Returns the frame that has resumed the generator at the top of the stack."""
+    return next((frame for frame in stack if not is_wrapper(frame)), None)
+
+
+def is_driving(frame: Optional[FrameType]) -> bool:
+    """Returns True if the frame resumes a generator for a statement, unlike a call of next()."""
+    return frame is not None and (is_entering_block(frame) or is_looping(frame) or is_exit_stack(frame))
+
+
+def tag_of(frame: FrameType) -> object:
+    """Frames have no weak references. Their one free slot is the trace function, which only a tracer ever calls."""
+    if frame.f_trace is None:
+        frame.f_trace = lambda *event: None
+    return frame.f_trace
 
 
 def _instructions(frame: FrameType) -> bytes:

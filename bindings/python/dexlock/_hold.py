@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import queue
-import sys
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from . import _owners
@@ -12,6 +12,7 @@ from ._acquire_request import AcquireRequest
 from ._agent import Agent, Event, encode_keys
 from ._arguments import warn
 from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, send, wait_for
+from ._children import has_permanent_children
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
 from ._flag import Flag
@@ -21,6 +22,8 @@ from ._threads import call_shielded, start_thread
 from ._work import Work
 
 ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
+
+_deferred: Dict[Hold, Work] = {}  # These releases are waiting for threads.
 
 
 class Predecessor(NamedTuple):
@@ -230,15 +233,16 @@ class Hold:
 
     def forget(self) -> None:
         _owners.unregister(self)
+        _deferred.pop(self, None)
         self.agent.forget(self._number)
         self._is_forgotten = True
 
     def _defer_release(self) -> bool:
         """Returns True if threads may still be working. The agent then keeps renewing until they have finished."""
         if not self._is_deferred and self.work is not None and self.work.may_continue(self.interrupted):
-            _owners.unregister(self)
             try:
                 if self.agent.expects(self._number) and self.process == os.getpid():
+                    _deferred[self] = self.work
                     start_thread("dex-lock release", self._release_after, self.work)
             except RuntimeError:  # The interpreter is exiting, or threads have run out.
                 reraise_if_from_handler()
@@ -264,7 +268,7 @@ class Hold:
         if self.job_done and self._request.is_once:
             keys["done"] = True
         if self.interrupted:
-            keys["unless_children" if _has_permanent_children() else "after_children"] = True
+            keys["unless_children" if has_permanent_children() else "after_children"] = True
         if self._request.records_outcome:
             keys["exit_status"] = 0 if self.job_done else self._failure_status
         return keys
@@ -317,8 +321,9 @@ class Hold:
             self._on_wanted(wanted)
 
 
-def _has_permanent_children() -> bool:
-    """A block may have started a process pool or its resource tracker, and the lock must not wait for their end."""
-    multiprocessing: Any = sys.modules.get("multiprocessing")
-    return "multiprocessing.resource_tracker" in sys.modules or bool(
-        multiprocessing is not None and multiprocessing.active_children())
+@atexit.register
+def _finish_deferred_releases() -> None:
+    """The interpreter has just joined its threads. The agent would release these locks, but store no outcome."""
+    for hold, work in _deferred.copy().items():
+        if not work.may_continue(hold.interrupted):
+            hold._end_request()

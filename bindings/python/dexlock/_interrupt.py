@@ -19,6 +19,7 @@ from typing import Any, Dict, Optional
 
 from ._claim import Scope
 from ._clock import now_ms
+from ._errors import Lost
 from ._frames import package_of, stack_of
 from ._green import call_in_hub, has_greenlets
 from ._hold import Hold
@@ -37,6 +38,9 @@ class LockLost(BaseException):
     interruption: Interruption
 
     def __init__(self) -> None:
+        # If a thread's call was the last one of its block, the exception arrives too late for __exit__() to see it.
+        if self.interruption.scope.has_left_block(sys._getframe().f_back):
+            type(self).__bases__ = (LockLost, Lost)
         super().__init__("the lock is lost, and the time to stop is over")
         self.interruption.is_delivered = True
 
@@ -113,13 +117,14 @@ class Interruption:
                 continue
             import ctypes  # Most programs never get here, and this import takes milliseconds.
 
-            # The thread may have moved on. The last statement checks that and sends the exception without running any
+            # The thread may have moved on. The last condition checks that and sends the exception without running any
             # Python code, so no other thread can run in between.
             tops = map(operator.methodcaller("get", thread), iter(sys._current_frames, None))
             is_unchanged = map(operator.and_, map(operator.is_, [top], tops),
                                map(self._scopes.__contains__, [self.scope]))
             send = functools.partial(ctypes.pythonapi.PyThreadState_SetAsyncExc, ctypes.c_ulong(thread))
-            any(map(send, itertools.compress([ctypes.py_object(self.exception)], is_unchanged)))
+            if any(map(send, itertools.compress([ctypes.py_object(self.exception)], is_unchanged))):
+                self.is_delivered = True  # The exception stays pending, and must not be sent again.
 
 
 def prepare_main_thread() -> None:

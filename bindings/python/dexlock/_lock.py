@@ -207,7 +207,7 @@ class Lock(LockBase):
         began = time.monotonic()
         if "anyio" in sys.modules:
             note_request(claim, self._names())
-        is_dependency = announce_to_pool(claim) and claim.owner.is_in_generator
+        is_dependency = announce_to_pool(claim) and claim.owner.outlives_job
         try:
             self._turns.join(claim)
             while self._turns.first() is not claim:

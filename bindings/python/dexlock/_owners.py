@@ -6,7 +6,6 @@ earlier job holds a lock. Unless one of the rules in Owner shows that two calls 
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import functools
 import itertools
@@ -17,7 +16,8 @@ import weakref
 from types import FrameType
 from typing import Any, Dict, Iterable, List, Optional, Tuple
 
-from ._frames import is_entering_block, is_generator, is_looping, is_wrapper, package_of, stack_of
+from ._frames import (driver_of, is_driving, is_entering_block, is_exit_stack, is_generator, is_looping, is_wrapper,
+                      package_of, stack_of, tag_of)
 from ._green import current_thread
 from ._handlers import reraise_if_from_handler
 from ._lazy import asyncio
@@ -46,9 +46,10 @@ class Owner:
     frames of statements are therefore known only by their IDs.
     """
 
-    is_in_generator = False
+    outlives_job = False  # The lock is in a generator that no statement drives, so other jobs may resume it.
     _mark: Optional[List[object]] = None
     _base: Optional[int] = None
+    _base_tag: object = None
 
     def __init__(self, frame: Optional[FrameType], is_statement: bool) -> None:
         """`frame` has called acquire() or __enter__(). `is_statement` means that its `with` statement did so."""
@@ -74,9 +75,11 @@ class Owner:
         return self.thread is current_thread() and (blocks_thread or self.task is _current_task())
 
     def _encloses_caller(self) -> bool:
-        frames = set(map(id, stack_of(sys._getframe().f_back)))
-        return self._frame in frames or (self._mark is _mark.get() and self.thread is current_thread()
-                                         and (self._base is None or self._base in frames))
+        frames = {id(frame): frame for frame in stack_of(sys._getframe().f_back)}
+        if self._frame in frames:
+            return True
+        return self._mark is _mark.get() and self.thread is current_thread() and (self._base is None or (
+            self._base in frames and self._base_tag in (None, frames[self._base].f_trace)))
 
     def _examine(self, stack: List[FrameType]) -> None:
         for inner, outer in zip(itertools.takewhile(is_wrapper, stack), stack[1:]):
@@ -88,16 +91,17 @@ class Owner:
             _mark.set([self.thread])
         self._mark = _mark.get()
         generators = [index for index, frame in enumerate(stack) if is_generator(frame)]
-        self.is_in_generator = bool(generators)
         self._kept = [stack[generators[0]]] if generators and self._frame == _NO_FRAME else []
         self._frame = id(self._kept[0]) if self._kept else self._frame
         if not self.is_main_thread:
-            self._base = self._base_of(stack, stack[generators[0]:] if generators else [])
+            self._base = self._base_of(stack, driver_of(stack[generators[0]:]) if generators else None)
+            self.outlives_job = bool(generators) and not is_driving(driver_of(stack[generators[-1]:]))
 
-    def _base_of(self, stack: List[FrameType], from_generator: List[FrameType]) -> int:
-        drivers = list(itertools.dropwhile(is_wrapper, from_generator))
-        if drivers and drivers[0].f_code is not contextlib.ExitStack.enter_context.__code__:
-            return id(drivers[0]) if is_entering_block(drivers[0]) or is_looping(drivers[0]) else _NO_FRAME
+    def _base_of(self, stack: List[FrameType], driver: Optional[FrameType]) -> int:
+        if driver is not None and not is_exit_stack(driver):
+            if is_looping(driver):  # The generator can outlive the loop, and a later frame can get the same ID.
+                self._base_tag = tag_of(driver)
+            return id(driver) if is_driving(driver) else _NO_FRAME
         job = [frame for frame in stack if package_of(frame) not in _PLUMBING and not is_wrapper(frame)][-1:]
         self._kept += job
         return id(job[0]) if job else _NO_FRAME

@@ -6,17 +6,19 @@ runs every job in a copy of its caller's context.
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import functools
 import gc
 import itertools
+import math
 import operator
 import sys
 import threading
 import time
 import types
 import weakref
-from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Collection, Dict, List, Tuple
 
 from ._lazy import asyncio
 
@@ -24,85 +26,91 @@ if TYPE_CHECKING:
     from ._claim import Claim
 
 POLL_PERIOD = 0.05  # seconds
+WARNING_DELAY = 10.0  # seconds
 SCAN_SHARE = 0.1  # Searches for contexts take at most this share of the time.
 
-_innermost: contextvars.ContextVar[Optional[TaskWork]] = contextvars.ContextVar("dexlock block", default=None)
+_blocks: contextvars.ContextVar[Tuple[TaskWork, ...]] = contextvars.ContextVar("dexlock blocks", default=())
 _last_request: contextvars.ContextVar[Tuple[weakref.ref[Claim], List[str]]] = contextvars.ContextVar("dexlock request")
 
 
 class Work:
-    """The work of a generator in AnyIO's pool. Nothing links it to the other jobs of its request, so all jobs count."""
+    """The work of a generator in AnyIO's pool. Nothing links it to its request, so all later jobs count."""
+
+    def __init__(self) -> None:
+        self._earlier = _scanner.latest()
 
     def close(self) -> None:
         """Later jobs no longer belong to the block."""
 
     def may_continue(self, was_interrupted: bool) -> bool:
-        return was_interrupted and "anyio" in sys.modules
+        return self._has_jobs(was_interrupted) or (was_interrupted and self._needs_search())
 
-    def wait(self, was_interrupted: bool, names: Iterable[str]) -> None:
+    def wait(self, was_interrupted: bool, names: Collection[str]) -> None:
         """Blocks until the threads have finished. `names` are the locks that are held for them."""
-        if was_interrupted and "anyio" in sys.modules:
-            contexts = [context for context in _scanner.running_contexts() if self._includes(context)]
-            while contexts:
-                contexts = [context for context in contexts if _is_running(context) and not _is_rival(context, names)]
-                time.sleep(POLL_PERIOD if contexts else 0)
+        warn_at = time.monotonic() + WARNING_DELAY
+        contexts = _scanner.running_contexts() if was_interrupted and self._needs_search() else []
+        while True:
+            contexts = [context for context in filter(self._includes, contexts)
+                        if _is_running(context) and not _is_rival(context, names)]
+            if not contexts and not self._has_jobs(was_interrupted):
+                return
+            if time.monotonic() >= warn_at:
+                warn_at = math.inf
+                with contextlib.suppress(OSError, ValueError):  # The release must follow even if stderr is closed.
+                    print("dex-lock: warning: lock %r stays held until the threads of its canceled work have ended; "
+                          "give their calls a time limit" % min(names), file=sys.stderr)
+            time.sleep(POLL_PERIOD)
+
+    def _has_jobs(self, was_interrupted: bool) -> bool:
+        return False
+
+    def _needs_search(self) -> bool:
+        return True
 
     def _includes(self, context: contextvars.Context) -> bool:
-        return True
+        return all([reference() is not context for reference in self._earlier])
 
 
 class TaskWork(Work):
     """The work of a block in an asyncio task, which includes the jobs of the tasks that it starts."""
 
     def __init__(self) -> None:
-        self._outer = _innermost.get()
         self._jobs: Dict[Any, asyncio.Future[Any]] = {}  # The keys are futures that end with the job's function.
-        self._is_open = True
+        self.is_open = True
         loop: Any = asyncio.get_running_loop()
         if getattr(loop.run_in_executor, "func", None) is not _run_in_executor:
             loop.run_in_executor = functools.partial(_run_in_executor, loop.run_in_executor)
-        _innermost.set(self)
+        _blocks.set((*_open_blocks(), self))
 
     def close(self) -> None:
-        self._is_open = False
-        work = _innermost.get()
-        while work is not None and not work._is_open:
-            work = work._outer
-        _innermost.set(work)
+        self.is_open = False
+        _blocks.set(_open_blocks())
 
     def add(self, job: Any, result: asyncio.Future[Any]) -> None:
-        if self._is_open:
-            self._jobs[job] = result
-            job.add_done_callback(self._jobs.pop)
-
-    def may_continue(self, was_interrupted: bool) -> bool:
-        return self._has_jobs(was_interrupted) or super().may_continue(was_interrupted)
-
-    def wait(self, was_interrupted: bool, names: Iterable[str]) -> None:
-        super().wait(was_interrupted, names)
-        while self._has_jobs(was_interrupted):
-            time.sleep(POLL_PERIOD)
+        self._jobs[job] = result
+        job.add_done_callback(self._jobs.pop)
 
     def _has_jobs(self, was_interrupted: bool) -> bool:
         """A block that ends by itself may leave jobs behind on purpose. Only those that it tried to cancel count."""
         return any([not job.done() and (was_interrupted or result.cancelled())
                     for job, result in self._jobs.copy().items()])
 
+    def _needs_search(self) -> bool:
+        """Many programs import AnyIO only through an HTTP client, and have no thread that could be in its pool."""
+        return "anyio" in sys.modules and not all([thread.name.startswith(("MainThread", "dex-lock ", "asyncio_"))
+                                                   for thread in threading.enumerate()])
+
     def _includes(self, context: contextvars.Context) -> bool:
-        return self in _with_outer(context.get(_innermost))
+        return self in context.get(_blocks, ())
 
 
-def _with_outer(work: Optional[TaskWork]) -> List[TaskWork]:
-    works = []
-    while work is not None:
-        works.append(work)
-        work = work._outer
-    return works
+def _open_blocks() -> Tuple[TaskWork, ...]:
+    return tuple([work for work in _blocks.get() if work.is_open])
 
 
 def _run_in_executor(original: Callable[..., Any], executor: Any, func: Callable[..., Any], *args: Any) -> Any:
     """Calls the loop's own method, and records the job with the blocks around the caller."""
-    works = _with_outer(_innermost.get())
+    works = _open_blocks()
     if not works:
         return original(executor, func, *args)
     jobs: List[Any] = []
@@ -136,13 +144,13 @@ def note_request(claim: Claim, names: List[str]) -> None:
     _last_request.set((weakref.ref(claim), names))
 
 
-def _is_rival(context: contextvars.Context, held: Iterable[str]) -> bool:
+def _is_rival(context: contextvars.Context, held: Collection[str]) -> bool:
     """Returns True if the job is waiting for the held lock, or is the dependency of a request that has yet to start."""
     request = context.get(_last_request)
     claim = None if request is None else request[0]()
     if request is None or claim is None or claim.is_held or not claim.scopes:
         return False
-    return claim.owner.is_in_generator or not set(held).isdisjoint(request[1])
+    return claim.owner.outlives_job or not set(held).isdisjoint(request[1])
 
 
 def _is_running(context: contextvars.Context) -> bool:
@@ -160,17 +168,27 @@ class _Scanner:
         self._began = self._allowed_at = 0.0
         self._running: List[weakref.ref[contextvars.Context]] = []
 
+    def latest(self) -> List[weakref.ref[contextvars.Context]]:
+        """Returns contexts that were already running before this call. Only the first call searches for them."""
+        if not self._began:
+            self._scan()
+        return self._running
+
     def running_contexts(self) -> List[contextvars.Context]:
         due = time.monotonic() + POLL_PERIOD  # A worker that has just taken a job needs a moment to enter its context.
         while self._began < due:
             time.sleep(POLL_PERIOD)
-            began = time.monotonic()
-            if self._began < due <= began and self._allowed_at <= began:
-                self._allowed_at = began + 1  # This keeps other threads out until the duration is known.
-                self._running = [weakref.ref(context) for context in _contexts_of_jobs() if _is_running(context)]
-                self._began = began
-                self._allowed_at = began + (time.monotonic() - began) / SCAN_SHARE
+            if self._began < due and max(due, self._allowed_at) <= time.monotonic():
+                self._scan()
         return [context for context in [reference() for reference in self._running] if context is not None]
+
+    def _scan(self) -> None:
+        began = time.monotonic()
+        self._allowed_at = began + 1  # This keeps other threads out until the duration is known.
+        running = [weakref.ref(context) for context in _contexts_of_jobs() if _is_running(context)]
+        if began > self._began:  # Another thread may have begun later and finished first.
+            self._running, self._began = running, began
+        self._allowed_at = began + (time.monotonic() - began) / SCAN_SHARE
 
 
 def _contexts_of_jobs() -> List[contextvars.Context]:

@@ -9,6 +9,7 @@ import asyncio, contextlib, os, threading, warnings, anyio, dexlock
 from fastapi import Depends, FastAPI
 
 warnings.filterwarnings("ignore", "trio.MultiError is deprecated")  # Debian's AnyIO is older than its Trio.
+dexlock._work.WARNING_DELAY = 3600  # A stalled machine must not cause a warning.
 app = FastAPI()
 
 async def get(path="/"):
@@ -114,11 +115,12 @@ def endpoint():
     inside.pop()
 
 async def main():
+    running = threading.Event()
+    unrelated = asyncio.ensure_future(anyio.to_thread.run_sync(lambda: (running.set(), never.wait())))
+    await until(running.is_set)
     for dependency in synchronous, asynchronous:
         path = "/" + dependency.__name__
         app.get(path, dependencies=[Depends(dependency)])(endpoint)
-        if dependency is asynchronous:
-            unrelated = asyncio.ensure_future(anyio.to_thread.run_sync(never.wait))
         may_return.clear()
         first = asyncio.ensure_future(get(path))
         await until(lambda: inside)
@@ -154,4 +156,65 @@ async def main():
         del request
     async with dexlock.AsyncLock("x"):
         pass
+""")
+
+    def test_a_loop_that_leaves_its_generator_releases_the_lock_immediately(self):
+        self.check("""
+def job():
+    for _ in block(dexlock.Lock("x")):
+        break
+    with dexlock.Lock("x", wait=0):
+        pass
+
+async def main():
+    await anyio.to_thread.run_sync(job)
+""")
+
+    def test_waiters_do_not_lift_the_limit_for_other_jobs(self):
+        self.check("""
+def wait():
+    with dexlock.Lock("x"):
+        pass
+
+def job():
+    started.append(True)
+    may_return.wait()
+
+started, may_return = [], threading.Event()
+
+async def main():
+    anyio.to_thread.current_default_thread_limiter().total_tokens = 2
+    async with anyio.create_task_group() as jobs, dexlock.AsyncLock("x"):
+        for function in [wait] * 2 + [job] * 10:
+            jobs.start_soon(anyio.to_thread.run_sync, function)
+        await until(lambda: len(started) >= 2)
+        await anyio.sleep(0.3)
+        count = len(started)
+        may_return.set()
+    assert count == 2, count
+""")
+
+    def test_a_cancellation_needs_no_search_in_a_program_without_threads(self):
+        self.check("""
+import gc
+
+async def main():
+    gc.get_objects = None
+    with contextlib.suppress(asyncio.CancelledError):
+        async with dexlock.AsyncLock("x"):
+            raise asyncio.CancelledError
+    assert await dexlock.AsyncLock("x").acquire(timeout=60)
+""")
+
+    def test_a_lock_does_not_wait_for_the_idle_workers_of_a_process_pool(self):
+        self.check("""
+import anyio.to_process
+
+async def main():
+    with contextlib.suppress(asyncio.CancelledError):
+        async with dexlock.AsyncLock("x", timeout=3600) as lock:
+            agent = lock._hold.agent
+            await anyio.to_process.run_sync(int)
+            raise asyncio.CancelledError
+    await until(lambda: not agent._told)  # The agent has replied to the release.
 """)

@@ -2,12 +2,16 @@
 
 import asyncio
 import contextlib
+import gc
+import io
 import os
 import signal
 import subprocess
 import sys
 import threading
+import weakref
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import dexlock
 
@@ -183,7 +187,7 @@ print(glob.glob("/proc/[0-9]*"))
                 await asyncio.sleep(0.1)
                 free.append(self.is_free("x"))
                 finish.set()
-            await work(lambda: asyncio.sleep(0))
+                await work(lambda: asyncio.sleep(0))
             never.set()
             await unrelated
 
@@ -195,6 +199,7 @@ print(glob.glob("/proc/[0-9]*"))
     def test_a_canceled_task_keeps_its_lock_until_its_child_has_ended(self):
         program = self.python("""
 import asyncio, dexlock, subprocess, time
+import multiprocessing.resource_tracker  # Each worker of uvicorn has imported this.
 async def main():
     try:
         async with dexlock.AsyncLock("x", timeout=3600):
@@ -211,3 +216,48 @@ asyncio.run(main())
         self.assertFalse(self.is_free("x"))
         os.kill(child, signal.SIGKILL)
         eventually(lambda: self.is_free("x"))
+
+    def test_the_outcome_of_a_job_that_waits_for_its_thread_is_stored_at_the_exit(self):
+        self.python("""
+import asyncio, dexlock, threading
+dexlock._work.POLL_PERIOD = 3600
+async def main():
+    started, finish = threading.Event(), threading.Event()
+    async with dexlock.AsyncLock("x", once="k"):
+        job = asyncio.get_running_loop().run_in_executor(None, lambda: (started.set(), finish.wait()))
+        started.wait()
+        job.cancel()
+    await asyncio.sleep(0.1)
+    finish.set()
+asyncio.run(main())
+""").wait()
+        self.assertRaises(dexlock.AlreadyDone, dexlock.Lock("x", once="k").acquire)
+
+    def test_a_lock_that_waits_long_for_a_thread_is_reported(self):
+        async def main():
+            with self.assertRaises(asyncio.CancelledError):
+                async with dexlock.AsyncLock("x"):
+                    asyncio.get_running_loop().run_in_executor(None, eventually, stderr.getvalue)
+                    raise asyncio.CancelledError
+
+        with mock.patch("dexlock._work.WARNING_DELAY", 0), contextlib.redirect_stderr(io.StringIO()) as stderr:
+            asyncio.run(main())
+        self.assertRegex(stderr.getvalue(), "^dex-lock: warning: lock 'x' stays held ")
+
+    def test_tasks_that_start_each_other_do_not_accumulate_their_blocks(self):
+        async def step(left):
+            async with dexlock.AsyncLock("x") as lock:
+                blocks.add(lock._hold.work)
+                if left:
+                    tasks.append(asyncio.ensure_future(step(left - 1)))
+                else:
+                    gc.collect()
+                    self.assertLess(len(blocks), 10)
+
+        async def main():
+            await step(20)
+            while tasks:
+                await tasks.pop()
+
+        blocks, tasks = weakref.WeakSet(), []
+        asyncio.run(main())

@@ -3,7 +3,8 @@
 import contextlib
 import math
 import signal
-import subprocess
+import socket
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +12,7 @@ from unittest import mock
 
 import dexlock
 
-from place import PATIENCE, PlaceTest, eventually
+from place import PATIENCE, PlaceTest, agent, eventually
 
 
 def work(seconds=PATIENCE):
@@ -72,7 +73,30 @@ class LossTest(PlaceTest):
     def test_a_system_call_of_the_main_thread_is_interrupted(self):
         with self.assertRaisesRegex(dexlock.Lost, "interrupted"), self.lock():
             self.lose()
-            subprocess.run(["sleep", "3600"])
+            time.sleep(3600)
+
+    def test_a_block_that_ends_with_a_pending_interruption_raises_lost(self):
+        def fails():
+            with self.lock():
+                ours.sendall(b"more than the buffer holds" * 1000000)
+
+        def returns():
+            with self.lock():
+                for _ in lines:
+                    pass
+
+        for block in fails, returns:
+            ours, theirs = socket.socketpair()
+            with ours, open(ours.fileno(), "rb", closefd=False) as lines, ThreadPoolExecutor(1) as pool, theirs:
+                result = pool.submit(block)
+                eventually(lambda: agent().deadlines and block.__code__ in
+                           [top.f_code for top in sys._current_frames().values()])
+                self.lose()
+                eventually(lambda: self.clock.called and "dex-lock interruption" not in
+                           [thread.name for thread in threading.enumerate()])
+                theirs.close()
+                self.assertRaises(dexlock.Lost, result.result)
+            self.clock.reset_mock()
 
     def test_a_program_that_has_noticed_the_loss_is_left_alone(self):
         def checks(lock):
@@ -84,7 +108,8 @@ class LossTest(PlaceTest):
             self.clock.return_value = 0
             with self.assertRaisesRegex(dexlock.Lost, "^the lock was lost"), self.lock() as lock:
                 self.lose()
-                eventually(lambda: notices(lock))
+                eventually(lambda: threading.Event.is_set(lock.lost))
+                self.assertTrue(notices(lock))
                 self.clock.return_value = math.inf
                 work(0.1)
 

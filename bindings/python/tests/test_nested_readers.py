@@ -1,6 +1,8 @@
 """A shared lock inside a shared lock, while a writer waits for the outer one."""
 
 import asyncio
+import contextvars
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import dexlock
@@ -49,4 +51,22 @@ class NestedReadersTest(PlaceTest):
                 await other
             return writer
 
+        self.assertEqual(asyncio.run(main()).wait(), 0)
+
+    def test_the_thread_of_a_canceled_task_passes_the_writer(self):
+        def job():
+            may_read.wait()
+            read(wait=0)
+
+        async def main():
+            with self.assertRaises(asyncio.CancelledError):
+                async with dexlock.AsyncLock("catalog", shared=True):
+                    writer = self.start_writer()
+                    result = asyncio.get_running_loop().run_in_executor(None, contextvars.copy_context().run, job)
+                    raise asyncio.CancelledError
+            may_read.set()
+            await result
+            return writer
+
+        may_read = threading.Event()
         self.assertEqual(asyncio.run(main()).wait(), 0)

@@ -155,6 +155,17 @@ class NestingTest(PlaceTest):
         with ThreadPoolExecutor(1) as pool:
             self.assertEqual([True, False], list(pool.map(lambda _: lock.acquire(blocking=False), range(2))))
 
+    def test_a_later_job_is_a_rival_of_a_generator_that_a_loop_has_left(self):
+        def first_step(generator):
+            for _ in generator:
+                return True
+
+        lock = dexlock.RLock("x", wait=0)
+        with ThreadPoolExecutor(1) as pool, contextlib.closing(block(lock)) as first:
+            pool.submit(first_step, first).result()
+            for _ in range(20):  # A new frame often gets the address of one that has ended.
+                self.assertRaises(dexlock.Busy, pool.submit(first_step, block(lock)).result)
+
     def test_a_generator_that_is_dropped_releases_its_lock(self):
         def job(steps):
             generator = steps(dexlock.RLock("x"))
