@@ -1,6 +1,6 @@
 """A client of `dex-lock agent` that runs the steps in its arguments: agent_program.py LOCK STEP...
 
-It writes the agent's process ID to LOCK.agent and its children's to LOCK.children, and prints the events that it awaits.
+It writes process IDs to LOCK.agent, LOCK.children and LOCK.orphan, and prints the events that it reads.
 """
 
 import json
