@@ -67,7 +67,8 @@ class Agent {
   /** @type {Map<number, OnEvent>} */
   #told = new Map(); // This maps the ID of each open request to its callback.
   #lines = 0; // written to it: a request has the number of its line
-  #deferred = new Set(); // These are the IDs of the releases that wait for child processes.
+  /** @type {Map<number, OnEvent>} */
+  #deferred = new Map(); // These releases wait for child processes. They do not keep the event loop alive.
   #caughtUpAt = 0;
   #ahead = Infinity; // The agent's clock is at most this far ahead of uptime().
   #pingedAt = -1; // This many events had been received at the latest ping.
@@ -220,14 +221,15 @@ class Agent {
   /**
    * Returns the answer to a request, and throws its refusal. A release that waits for children continues in the background.
    * @param {Record<string, unknown>} request
+   * @param {OnEvent} onLateAnswer receives the answer to such a release
    */
-  async call(request) {
+  async call(request, onLateAnswer = () => {}) {
     let id = 0;
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve) => {
       id = this.ask(request, (event) => {
         if (event.event === "waiting") {
-          this.#deferred.add(id);
+          this.#deferred.set(id, onLateAnswer);
         }
         resolve(event);
       });
@@ -307,12 +309,18 @@ class Agent {
     }
   }
 
+  static hasDeferredReleases() {
+    return [...Agent.#all].some((one) => one.#deferred.size > 0);
+  }
+
   /**
    * Blocks until the agents with locks or requests have finished. The kernel would kill them if a container ends.
-   * @param {Set<Agent>} withLocks
+   * @param {Agent[]} withLocks
+   * @param {Agent[]} spared These stay open, so they act only after the program has ended.
    */
-  static closeAndWait(withLocks) {
-    const agents = [...Agent.#all].filter((one) => withLocks.has(one) || one.#told.size + one.#deferred.size > 0);
+  static closeAndWait(withLocks, spared) {
+    const agents = [...Agent.#all].filter((one) =>
+      !spared.includes(one) && (withLocks.includes(one) || one.#told.size + one.#deferred.size > 0));
     agents.forEach((one) => one.close());
     const isAtWork = (/** @type {Agent} */ one) => !one.#unsent && !one.#reader?.skipToEnd();
     for (let waited = 0; waited < EXIT_LIMIT && agents.some(isAtWork); waited += EXIT_POLL) {
@@ -375,7 +383,9 @@ class Agent {
       for (const [lock, deadline] of event.deadlines) {
         this.#told.get(lock)?.({event: "renewed", deadline_ms: deadline});
       }
-    } else if (this.#deferred.delete(event.id)) {
+    } else if (this.#deferred.has(event.id)) {
+      this.#deferred.get(event.id)?.(event);
+      this.#deferred.delete(event.id);
       if (this.ended && this.#deferred.size === 0) {
         this.close();
       }
@@ -410,8 +420,9 @@ class Agent {
   #end(why = this.#whyEnded) {
     this.ended = true;
     this.#whyEnded = why;
-    const all = [...this.#told.values()];
+    const all = [...this.#told.values(), ...this.#deferred.values()];
     this.#told.clear();
+    this.#deferred.clear();
     for (const told of all) {
       told(this.#endEvent());
     }

@@ -1,5 +1,4 @@
-// Notices child processes that the program has tried to stop, for example with a `signal` or a `timeout`. The call that
-// has started such a child can fail long before the child and its descendants have ended. Node.js 18 lacks the channel.
+// Classifies the child processes that start while a lock is held. Node.js 18 lacks the channel that reports them.
 "use strict";
 
 const {channel} = require("node:diagnostics_channel");
@@ -17,21 +16,63 @@ let isWatching = false;
 function onChild(message) {
   const child = /** @type {{process: ChildProcess}} */ (message).process;
   const number = ++started;
-  child.once("spawn", () => running.set(child, number)).once("exit", () => {
+  running.set(child, number);
+  queueMicrotask(() => child.pid ?? running.delete(child)); // It could not be started.
+  child.once("exit", () => {
     running.delete(child);
     lastStopped = Math.max(lastStopped, child.killed ? number : 0);
   });
 }
 
-/** Returns a function that reports whether the program has tried to stop a child that it started after this call. */
-function watchChildren() {
+/** Returns the mark for the children that start after this call. */
+function markChildren() {
   if (!isWatching) {
     isWatching = true;
     newChildren.subscribe(onChild);
   }
-  const before = started;
-  return () => started > before &&
-    (lastStopped > before || [...running].some(([child, number]) => number > before && child.killed));
+  return started;
 }
 
-module.exports = {watchChildren};
+/** @param {number} mark */
+function runningSince(mark) {
+  return started === mark ? [] : [...running].filter(([child, number]) => number > mark && child.pid).map(([child]) => child);
+}
+
+/**
+ * Returns true if the program has tried to stop a child, for example with a `signal` or a `timeout`. The call that has
+ * started such a child can fail long before the child and its descendants have ended.
+ * @param {number} mark
+ */
+function hasStoppedChild(mark) {
+  return lastStopped > mark || runningSince(mark).some((child) => child.killed);
+}
+
+/**
+ * Only a detached child has a process group with its own ID. The signal 0 has no effect.
+ * @param {ChildProcess} child
+ */
+function isDetached(child) {
+  try {
+    return process.kill(-Number(child.pid), 0);
+  } catch {
+    return false;
+  }
+}
+
+/** Node.js reports this only for all children together. */
+function areAllUnreferenced() {
+  return !process.versions.deno && !Reflect.get(process, "getActiveResourcesInfo")().includes("ProcessWrap");
+}
+
+/**
+ * Returns true if children are running, and all of them may be permanent. Such a child has an IPC channel, or does not
+ * keep the event loop alive.
+ * @param {number} mark
+ */
+function hasOnlyServices(mark) {
+  const children = runningSince(mark).filter((child) => !isDetached(child));
+  return children.length > 0 && !hasStoppedChild(mark) &&
+    (children.every((child) => child.connected) || areAllUnreferenced());
+}
+
+module.exports = {hasOnlyServices, hasStoppedChild, markChildren};

@@ -169,6 +169,7 @@ export function lock(name: string, options?: LockOptions): Promise<Lock>;
 /**
  * Runs `work` while holding the lock and returns its result. Rejects with `Lost` if the lock was lost meanwhile.
  * If `work` throws, the lock stays held in the background until the child processes that started meanwhile have ended.
+ * If they all look like services, as after fork() or unref(), the lock expires instead.
  * With `once`, the job is recorded as done when `work` returns. If the job is already done, `work` is not called
  * and the result is `undefined`.
  */

@@ -4,13 +4,14 @@
 const {clearTimeout, setImmediate, setTimeout} = require("node:timers");
 
 const {Agent, TIMER_MAX} = require("./agent.cjs");
-const {watchChildren} = require("./children.cjs");
+const {hasOnlyServices, hasStoppedChild, markChildren} = require("./children.cjs");
 const {pause} = require("./clock.cjs");
 const {DexLockError, Lost, checked} = require("./errors.cjs");
 const {whenExiting} = require("./exit.cjs");
 const {SharedHold} = require("./nesting.cjs");
 const {readOptions, warn} = require("./options.cjs");
 const {beforeSigterm} = require("./sigterm.cjs");
+const {hasWorkers} = require("./threads.cjs");
 
 /** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
 /** @typedef {import("./dexlock.d.cts").LockOptions} LockOptions */
@@ -22,9 +23,15 @@ const BACKLOG_PAUSE = 50; // ms for the agent to write more events after a block
 /** @type {typeof Symbol.asyncDispose} */
 const ASYNC_DISPOSE = Symbol.asyncDispose ?? /** @type {never} */ (Symbol.for("nodejs.asyncDispose"));
 
+/** @param {unknown} why */
+function warnUnrecorded(why) {
+  warn(`the job's success may not have been recorded: ${why}`);
+}
+
 class Lock {
   /** @type {Set<Lock>} */
   static #unreleased = new Set();
+  static #awaited = 0;
 
   token = 0;
   /** @type {Record<string, number>} */
@@ -50,6 +57,7 @@ class Lock {
   #isJob;
   #jobDone = false;
   #wasInterrupted = () => false; // If the work was interrupted, its children may still be running.
+  #childMark = 0;
   #onWanted;
   /** @type {InstanceType<typeof SharedHold> | undefined} */
   #sharedHold;
@@ -101,7 +109,9 @@ class Lock {
       lock.#id = lock.#agent.ask(request, (event) => lock.#onEvent(event, resolve, onWaiting));
     });
     let isRefused = false;
+    Lock.#awaited++;
     try {
+      lock.#catchSigterm();
       const event = await lock.#agent.watch(answer, Number(request.wait_ms ?? Infinity));
       isRefused = event.event === "refused";
       checked(event);
@@ -116,14 +126,12 @@ class Lock {
       lock.#use.end();
       throw error;
     } finally {
+      Lock.#awaited--;
       signal?.removeEventListener("abort", giveUp);
     }
-    const hasStoppedChild = watchChildren();
-    lock.#wasInterrupted = () => lock.signal.aborted || signal?.aborted || hasStoppedChild();
+    lock.#childMark = markChildren();
+    lock.#wasInterrupted = () => lock.signal.aborted || signal?.aborted || hasStoppedChild(lock.#childMark);
     Lock.#unreleased.add(lock);
-    if (lock.#agent.isInContainer) {
-      beforeSigterm(Lock.#holder);
-    }
     setImmediate(lock.#handOver); // This runs after the caller has received the lock.
     return lock;
   }
@@ -149,7 +157,7 @@ class Lock {
    */
   static #onExit = (code, isLast) => {
     for (const lock of Lock.#unreleased) {
-      if (lock.#jobDone || (isLast && lock.#job.recordsOutcome)) {
+      if (lock.#jobDone || (isLast && lock.#job.recordsOutcome && !hasWorkers())) {
         lock.#agent.notify({...lock.#releaseRequest(code & 255 || 1), unless_children: !lock.#jobDone});
       }
     }
@@ -161,8 +169,13 @@ class Lock {
 
   /** @type {import("./sigterm.cjs").Holder} */
   static #holder = {
-    hasLocks: () => Lock.#unreleased.size > 0,
-    finish: () => Agent.closeAndWait(new Set([...Lock.#unreleased].map((lock) => lock.#agent))),
+    hasLocks: () => Lock.#unreleased.size + Lock.#awaited > 0 || Agent.hasDeferredReleases(),
+    finish() {
+      const locks = [...Lock.#unreleased];
+      // A worker thread may be doing the work of these locks, and it stops only with the process.
+      const unfinished = locks.filter((lock) => !lock.#jobDone).map((lock) => lock.#agent);
+      Agent.closeAndWait(locks.map((lock) => lock.#agent), unfinished.length > 0 && hasWorkers() ? unfinished : []);
+    },
   };
 
   get signal() {
@@ -236,6 +249,13 @@ class Lock {
     });
   }
 
+  /** An agent that has just started reports only with its first event whether it runs in a container. */
+  #catchSigterm() {
+    if (this.#agent.isInContainer) {
+      beforeSigterm(Lock.#holder);
+    }
+  }
+
   #isOver() {
     return this.#released !== undefined || this.signal.aborted;
   }
@@ -252,9 +272,11 @@ class Lock {
   #onEvent(event, settle, onWaiting) {
     switch (event.event) {
       case "waiting":
+        this.#catchSigterm();
         queueMicrotask(() => onWaiting?.(event.why)); // what it throws must not stop the other events
         break;
       case "held":
+        this.#catchSigterm();
         this.token = event.token;
         this.tokens = event.tokens;
         Object.assign(this.#sharedHold?.tokens ?? {}, event.tokens);
@@ -329,8 +351,20 @@ class Lock {
 
   /** @param {number} failureStatus */
   #releaseRequest(failureStatus) {
+    /** @type {Record<string, unknown>} */
     const request = {do: "release", lock: this.#id, done: this.#jobDone && this.#job.isOnce};
-    return this.#job.recordsOutcome ? {...request, exit_status: this.#jobDone ? 0 : failureStatus} : request;
+    if (this.#job.recordsOutcome) {
+      request.exit_status = this.#jobDone ? 0 : failureStatus;
+    }
+    if (this.#wasInterrupted()) {
+      // Waiting for a service would keep the lock indefinitely. An expiry would lose the record of a finished job.
+      if (!hasOnlyServices(this.#childMark)) {
+        request.after_children = true;
+      } else if (!this.#jobDone) {
+        request.unless_children = true;
+      }
+    }
+    return request;
   }
 
   async #release() {
@@ -338,8 +372,11 @@ class Lock {
     this.#sharedHold?.end();
     let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
-      const request = this.#releaseRequest(1);
-      await this.#agent.call(!this.#jobDone && this.#wasInterrupted() ? {...request, after_children: true} : request);
+      await this.#agent.call(this.#releaseRequest(1), (late) => {
+        if (this.#jobDone && late.event !== "released") {
+          warnUnrecorded(late.text ?? late.why ?? "its lock was left to expire");
+        }
+      });
     } catch (error) {
       unconfirmed = error;
     }
@@ -357,7 +394,7 @@ class Lock {
       if (this.#job.isOnce) {
         throw unconfirmed; // the job may be done once more
       }
-      warn(`the job's success may not have been recorded: ${unconfirmed}`);
+      warnUnrecorded(unconfirmed);
     }
   }
 }

@@ -9,13 +9,12 @@ import {dirname, join} from "node:path";
 import {test} from "node:test";
 
 import {Client} from "../dexlock.js";
-import {TOP, eventually, hasEnded, installRelease, isFree, start, usePlace} from "./place.js";
+import {HAS_NAMESPACES, TOP, eventually, hasEnded, installRelease, isFree, start, usePlace} from "./place.js";
 
 usePlace();
 
 const MODULES = join(TOP, "build/node-deployments/node_modules");
 const CLIENT = "new dexlock.Client({configDir: process.env.DEXLOCK_CONF})";
-const HAS_NAMESPACES = spawnSync("unshare", ["-m", "true"]).status === 0;
 
 function newProject(files) {
   const project = mkdtempSync(join(process.env.HOME, "project"));
@@ -38,13 +37,13 @@ const NEXT_APPLICATION = {
     if (process.env.NEXT_RUNTIME === "nodejs") {
       const dexlock = await import("dexlock");
       globalThis.locks = ${CLIENT};
-      await globalThis.locks.lock("next/leader", {timeout: 3_600_000, stopTimeout: 5000, wait: 0});
+      await globalThis.locks.lock("next/leader", {timeout: 3_600_000, stopTimeout: 5000});
     }
   }`,
   "app/route.js": `import * as dexlock from "dexlock";
     export const dynamic = "force-dynamic";
     export const GET = () => ${CLIENT}.withLock("next/request", async () => {
-      const error = await globalThis.locks.lock("next/request", {wait: 0}).catch((error) => error);
+      const error = await globalThis.locks.lock("next/request", {waitingMax: 0}).catch((error) => error);
       return Response.json([error.name, error instanceof dexlock.Busy]);
     });`,
 };
@@ -72,11 +71,11 @@ for (const [bundler, setting] of [["webpack", WEBPACK_SETTING], ["turbopack", ""
     t.after(() => server.kill("SIGKILL"));
     let response;
     await eventually(async () => hasEnded(server) || (response = await fetch(`http://127.0.0.1:${port}/`).catch(() => {})));
-    assert.equal(await response?.text(), '["Busy",true]');
+    assert.equal(await response?.text(), '["LineFull",true]');
     assert.equal(await isFree("next/leader"), false);
     server.kill("SIGTERM");
     await eventually(() => hasEnded(server));
-    assert.ok(await isFree("next/leader"));
+    await eventually(() => isFree("next/leader"));
   });
 }
 
@@ -99,7 +98,7 @@ test("pm2 hands the lock over at a restart, but not after a crash that leaves a 
   });
   for (const mode of [[], ["-i", "1"]]) {
     rmSync(join(cwd, "held"), {force: true});
-    pm2("start", "app.cjs", ...mode);
+    pm2("start", "app.cjs", "--kill-timeout", "120000", ...mode);
     await eventually(() => linesOf(cwd, "held").length === 1);
     pm2("reload", "app");
     await eventually(() => linesOf(cwd, "held").length === 2);

@@ -7,14 +7,14 @@ import {readFileSync} from "node:fs";
 import {test} from "node:test";
 
 import * as dexlock from "../dexlock.js";
-import {REPORTS_CHILDREN, TOOLS, eventually, isFree, signalAgent, signalServers, start, startNode, usePlace} from "./place.js";
+import {
+  CONTAINER, HAS_NAMESPACES, REPORTS_CHILDREN, eventually, isFree, signalAgent, signalServers, start, startNode, usePlace,
+} from "./place.js";
 
 usePlace();
 
 const PACKAGE = JSON.stringify(new URL("../dexlock.js", import.meta.url).href);
 const AGENT = JSON.stringify(new URL("../agent.cjs", import.meta.url).href);
-const SIGNAL_EXIT = JSON.stringify(`${TOOLS}/signal-exit/dist/mjs/index.js`);
-const HAS_NAMESPACES = spawnSync("unshare", ["-pf", "--mount-proc", "true"]).status === 0;
 
 function hasExited(pid) {
   try {
@@ -66,29 +66,11 @@ test("a crash or an exit leaves the lease to expire if work may be running", asy
   assert.equal(await isFreeAfter("alone", "stopTimeout: 5000", "", "process.exit(3)"), true);
 });
 
-test("the first process of a container releases its locks after its last work", {skip: !HAS_NAMESPACES}, async () => {
-  assert.equal(outputOf(["unshare", "-pf", "--mount-proc"], `
-    import {spawnSync} from "node:child_process";
-    await dexlock.lock("first", {timeout: 3_600_000});
-    await new dexlock.Client({configDir: process.env.DEXLOCK_CONF}).lock("second", {timeout: 3_600_000});
-    process.on("exit", () => console.log(spawnSync("dex-lock", ["run", "--try", "first", "true"]).status));
-    setImmediate(() => process.exit(0));
-  `), "124");
-  assert.ok(await isFree("first"));
-  assert.ok(await isFree("second"));
-});
-
 test("a hidden /proc/uptime is named, with the setting that hides it", {skip: !HAS_NAMESPACES}, () => {
   const hidden = ["unshare", "-pfm", "sh", "-c", 'mount -t proc -o subset=pid proc /proc && exec "$@"', "sh"];
   assert.match(outputOf(hidden, `
     await dexlock.lock("x").catch((error) => console.log(error.code, error.message));
   `), /^bad_config .*\/proc\/uptime.*ProcSubset=all/);
-});
-
-test("a job that blocks the event loop for longer than its timeout is recorded", async () => {
-  const options = {once: "k", timeout: 5000};
-  await dexlock.withLock("j", options, () => execFileSync("sleep", ["5.5"]));
-  await assert.rejects(dexlock.lock("j", options), dexlock.AlreadyDone);
 });
 
 test("a job that has seen its lease expire is not recorded", async () => {
@@ -141,21 +123,98 @@ test("a release waits for a child that was told to stop, and close() does not", 
   await assertHeldUntilEnd("stopping", child);
 });
 
-// Each program prints how its own listeners have reacted.
-for (const [what, listen, output, status] of [
-  ["no listener", "", undefined, 143],
-  ["signal-exit", `(await import(${SIGNAL_EXIT})).onExit((_, signal) => console.log(signal));`, "SIGTERM", 143],
-  ["its own listener", `process.once("SIGTERM", () => setImmediate(() => { console.log(lock.held); process.exit(7); }));`, "true", 7],
-  ["a listener that repeats the signal", `process.once("SIGTERM", () => lock.release().then(() => process.kill(process.pid)));`, undefined, 143],
+test("a job that is done keeps its lock until a child that was told to stop has ended", {skip: !REPORTS_CHILDREN}, async (t) => {
+  let child;
+  await dexlock.withLock("finished", {once: "k", timeout: 3_600_000}, async () => {
+    child = await startStubbornChild(t);
+    child.kill();
+  });
+  await assertHeldUntilEnd("finished", child);
+  await assert.rejects(dexlock.lock("finished", {once: "k"}), dexlock.AlreadyDone);
+});
+
+test("a job warns if its postponed release fails", {skip: !REPORTS_CHILDREN}, async (t) => {
+  await dexlock.withLock("unrecorded", {once: "k"}, async () => (await startStubbornChild(t)).kill());
+  const warned = once(process, "warning");
+  signalAgent("SIGKILL");
+  assert.match((await warned)[0].message, /success may not have been recorded: .*agent has exited/);
+});
+
+// An abandoned lease outlasts the test, so the agent's answer shows what has become of the lock.
+test("work that throws lets its lease expire if its only children are services", {skip: !REPORTS_CHILDREN}, () => {
+  const ipc = 'start({stdio: ["pipe", "ignore", "ignore", "ipc"]})';
+  const cases = [
+    [ipc, "abandoned"],
+    ["start().unref()", "abandoned"],
+    ["start({detached: true}).unref()", "released"],
+    [`${ipc}; start()`, "waiting"],
+    [`${ipc}.kill("SIGCONT")`, "waiting"],
+  ];
+  assert.deepEqual(outputOf([], `
+    import {spawn} from "node:child_process";
+    import {once} from "node:events";
+    const agent = (await import(${AGENT})).agent();
+    const call = agent.call.bind(agent);
+    let answer;
+    agent.call = async (...given) => answer = await call(...given);
+    const children = [];
+    const start = (options) => children[children.push(spawn("cat", options)) - 1];
+    for (const [index, work] of [${cases.map(([work]) => `() => { ${work}; }`)}].entries()) {
+      await dexlock.withLock("service" + index, {timeout: 3_600_000}, () => { work(); throw new Error(); }).catch(() => {});
+      console.log(answer.event);
+      await Promise.all(children.splice(0).map((child) => (child.ref(), child.stdin.end(), once(child, "exit"))));
+    }
+  `).split("\n"), cases.map(([, answer]) => answer));
+});
+
+test("a worker thread has stopped before the next holder starts", {skip: !HAS_NAMESPACES}, () => {
+  // The thread is older than the package. The stopped agent would prolong the program's last wait to its limit.
+  for (const [end, status] of [["process.exit(3)", 3], ['process.kill(1, "SIGTERM")', 143]]) {
+    const [command, ...words] = [...CONTAINER, process.execPath, "--input-type=module", "-e", `
+      import {once} from "node:events";
+      import {Worker} from "node:worker_threads";
+      const worker = new Worker(\`
+        const {parentPort} = require("node:worker_threads");
+        parentPort.once("message", async () => {
+          await (await import(${PACKAGE})).lock("thread${status}", {onWaiting: () => parentPort.postMessage(0)});
+          require("node:fs").writeSync(1, "still running");
+        });\`, {eval: true, execArgv: []});
+      await once(worker, "online");
+      const dexlock = await import(${PACKAGE});
+      await new dexlock.Client({configDir: process.env.DEXLOCK_CONF}).lock("thread${status}", {timeout: 3_600_000, recordOutcome: true});
+      await dexlock.lock("stopped${status}");
+      worker.postMessage(0);
+      await once(worker, "message");
+      (await import(${AGENT})).agent().process.kill("SIGSTOP");
+      ${end};
+    `];
+    const result = spawnSync(command, words, {encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 120_000});
+    assert.deepEqual([result.stdout, result.status], ["", status]);
+  }
+});
+
+for (const [what, work] of [
+  ["synchronous code does not delay SIGTERM in a container without locks", `
+    while (process.listenerCount("SIGTERM") > 0) await sleep(20);
+    process.kill(process.pid);
+    block(120_000);
+    console.log("delayed");`],
+  ["a SIGTERM that arrives just before its listener is removed ends the program", `
+    await sleep(300);
+    await new Promise(setImmediate);
+    process.kill(process.pid);
+    block(600);
+    await sleep(120_000);`],
 ]) {
-  test(`SIGTERM frees the lock of a container with an init and ${what}`, {skip: !HAS_NAMESPACES}, async () => {
+  test(what, {skip: !HAS_NAMESPACES}, async () => {
     const container = startNode(`
-      const lock = await dexlock.lock("init", {timeout: 3_600_000, wait: 0});
-      ${listen}
-      process.kill(1, "SIGTERM");
-    `, {}, ["unshare", "-pf", "--mount-proc", "tini", "--"]);
-    assert.deepEqual(await Promise.all([container.said(), once(container, "exit")]), [output, [status, null]]);
-    assert.ok(await isFree("init"));
+      import {setTimeout as sleep} from "node:timers/promises";
+      const block = (time) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, time);
+      setTimeout(() => process.exit(1), 120_000).unref();
+      await dexlock.withLock("idle", () => {});
+      ${work}
+    `, {}, CONTAINER);
+    assert.deepEqual(await Promise.all([container.said(), once(container, "exit")]), [undefined, [143, null]]);
   });
 }
 

@@ -110,24 +110,6 @@ test("one at a time has it", async () => {
   assert.ok(await isFree("x"));
 });
 
-test("is renewed, also while the program is busy", async () => {
-  await dexlock.withLock("x", {timeout: 6000}, async (lock) => {
-    const end = performance.now() + 7000;
-    while (performance.now() < end) {
-      lock.check();
-      assert.ok(lock.remaining() < 6000);
-      await sleep(50);
-    }
-    assert.throws(() => lock.check(6000), {name: "Lost", message: /^the lease on the lock \S+ has only \d+ ms left/});
-    const busyUntil = performance.now() + 7000;
-    while (performance.now() < busyUntil) {
-      lock.check();
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
-    }
-    assert.equal(lock.signal.aborted, false);
-  });
-});
-
 test("synchronous work notices a loss", async () => {
   await assert.rejects(dexlock.withLock("sync", {timeout: 3_600_000}, (lock) => {
     signalAgent("SIGKILL");

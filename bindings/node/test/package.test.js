@@ -96,7 +96,7 @@ test("several copies share their errors and their exit", () => {
     (async () => {
       await one.lock("one", {timeout: 3_600_000, stopTimeout: 5000});
       await other.lock("other", {timeout: 3_600_000, stopTimeout: 5000});
-      console.log(await other.lock("one", {wait: 0}).catch((error) => error instanceof one.Busy), process.listenerCount("exit"));
+      console.log(await other.lock("one", {waitingMax: 0}).catch((error) => error instanceof one.Busy), process.listenerCount("exit"));
       process.on("newListener", () => queueMicrotask(moveLast)).on("exit", last); // Version 0.8.0 does this.
       setImmediate(() => process.exit());
     })();
@@ -110,9 +110,9 @@ test("a minified bundle finds the package's program, and keeps the names of erro
   for (const [format, bundle] of [["cjs", "dist/app.cjs"], ["esm", "dist/app.mjs"]]) {
     run("esbuild", ["app.mjs", "--bundle", "--minify", "--platform=node", `--format=${format}`, `--outfile=${bundle}`], {"app.mjs": `
       import {lock, withLock} from "dexlock";
-      withLock("x", () => lock("x", {wait: 0})).catch((error) => console.log(error.name, "require" in globalThis));
+      withLock("x", () => lock("x", {waitingMax: 0})).catch((error) => console.log(error.name, "require" in globalThis));
     `});
-    assert.equal(run(process.execPath, [bundle], {}, {PATH: "/nowhere"}), "Busy false");
+    assert.equal(run(process.execPath, [bundle], {}, {PATH: "/nowhere"}), "LineFull false");
   }
 });
 

@@ -1,6 +1,6 @@
 /** A place of its own for each file of tests: three real lock servers, and no trace of this user's locks. */
 
-import {execFile, execFileSync, spawn} from "node:child_process";
+import {execFile, execFileSync, spawn, spawnSync} from "node:child_process";
 import {cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync} from "node:fs";
 import {machine, tmpdir} from "node:os";
 import {join} from "node:path";
@@ -19,6 +19,8 @@ export const TOP = fileURLToPath(new URL("../../..", import.meta.url));
 export const TOOLS = join(TOP, "build/node-tools/node_modules");
 
 export const REPORTS_CHILDREN = !process.version.startsWith("v18."); // See children.cjs.
+export const HAS_NAMESPACES = spawnSync("unshare", ["-pf", "--mount-proc", "true"]).status === 0;
+export const CONTAINER = ["unshare", "-pf", "--mount-proc", "tini", "--"];
 
 const started = [];
 const servers = [];

@@ -36,7 +36,6 @@ const APPLICATION = `
   function work(...given) {
     const signal = given.at(-1);
     signal.throwIfAborted();
-    log("working");
     return new Promise((_, reject) => {
       signal.addEventListener("abort", () => (log("stopped"), reject(signal.reason)));
       process.once("SIGHUP", () => {
@@ -44,6 +43,7 @@ const APPLICATION = `
         const child = spawn("sh", ["-c", "trap '' TERM; echo; read -r _"], {signal: timeout.signal, stdio: [0, "pipe", 2]});
         child.on("error", reject).stdout.once("data", () => timeout.abort());
       });
+      log("working");
     });
   }
   Object.assign(globalThis, {work, store: work, deploy: work, download: work, backUp: work, lead: work, migrate: work});
