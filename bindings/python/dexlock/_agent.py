@@ -98,7 +98,7 @@ class Agent:
         self._kill_at = math.inf
         self.deadlines: Dict[int, int] = {}  # A held lock counts as lost at this time.
         self.leads: Dict[int, int] = {}  # That is this many milliseconds before the end of its lease.
-        self._why_overdue: Dict[int, str] = {}
+        self.why_overdue: Dict[int, str] = {}
         self.events_received = 0
         self._finished = threading.Event()
         self._ids = itertools.count(1)
@@ -184,7 +184,7 @@ class Agent:
         self._may_expire.discard(number)
         self.deadlines.pop(number, None)
         self.leads.pop(number, None)
-        self._why_overdue.pop(number, None)
+        self.why_overdue.pop(number, None)
 
     def retire(self) -> bool:
         """Makes the agent exit, unless a request is open.
@@ -272,7 +272,7 @@ class Agent:
             if number in self._may_expire:
                 self.deadlines.pop(number, None)
             elif deadline <= now:
-                why = self._why_overdue.pop(number, "the agent did not report a renewal in time")
+                why = self.why_overdue.pop(number, "the agent did not report a renewal in time")
                 self._on_event({"event": "lost", "id": number, "why": why})
         self._look_at = min(list(self.deadlines.values()), default=math.inf)
 
@@ -298,9 +298,9 @@ class Agent:
         if kind == "renewed":
             for lock, deadline in event["deadlines"]:
                 self.extend(lock, deadline)
-                self._why_overdue.pop(lock, None)
+                self.why_overdue.pop(lock, None)
         elif kind == "overdue" and event["lock"] in self.deadlines:
-            self._why_overdue[event["lock"]] = event["why"]
+            self.why_overdue[event["lock"]] = event["why"]
         elif kind == "held":
             deadline = self._first_deadline(number, event)
             if number in self._told:

@@ -20,9 +20,11 @@ if TYPE_CHECKING:
 
 CHECK_PERIOD = 0.1  # seconds
 FLUSH_PERIOD = 1.0  # seconds
-COLLECTION_PERIOD = 10.0  # seconds
+COLLECTION_PERIOD = 10.0  # seconds, at most
+COLLECTION_SHARE = 0.05  # Collections are more frequent if they take less than this share of the time.
 
 _pools: Dict[object, _Pool] = {}  # The key is the pool's limiter, of which each event loop has one.
+_collection_time = 0.0  # The latest collection took this many seconds of processor time.
 
 
 def announce_to_pool(claim: Claim) -> bool:
@@ -45,6 +47,13 @@ async def _add_claim(claim: Claim) -> None:
     if limiter not in _pools:
         _pools[limiter] = _Pool(anyio, limiter)
     _pools[limiter].claims[claim] = time.monotonic()
+
+
+def _collect() -> None:
+    global _collection_time
+    began = time.thread_time()
+    gc.collect()
+    _collection_time = time.thread_time() - began
 
 
 class _Pool:
@@ -94,8 +103,7 @@ class _Pool:
         age = max(ages, default=0)
         if min(age, now - self._flushed_at) >= FLUSH_PERIOD:
             self._flushed_at = now
-            collects = min(age, now - self._collected_at) >= COLLECTION_PERIOD
+            collects = min(age, now - self._collected_at) >= min(_collection_time / COLLECTION_SHARE, COLLECTION_PERIOD)
             if collects:
                 self._collected_at = now
-            await self._anyio.to_thread.run_sync(gc.collect if collects else int,
-                                                 limiter=self._anyio.CapacityLimiter(1))
+            await self._anyio.to_thread.run_sync(_collect if collects else int, limiter=self._anyio.CapacityLimiter(1))

@@ -16,6 +16,7 @@ from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold
+from ._interrupt import interrupt_in_time, prepare_main_thread, raise_if_interrupted
 from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._run import Command, Run
@@ -36,10 +37,8 @@ class AsyncLock(LockBase):
     """
 
     _AWAITS_CALLBACKS = True
-    _RUNTIME_STATE = (*LockBase._RUNTIME_STATE, "_task", "_has_cancelled")
 
     _lost: Optional[asyncio.Event]
-    _task: Optional[asyncio.Task[Any]]  # to be cancelled at a loss
 
     @property
     def lost(self) -> asyncio.Event:
@@ -122,13 +121,14 @@ class AsyncLock(LockBase):
     async def __aenter__(self) -> AsyncLock:
         scope = scope_of_block(self)
         try:
+            if scope.owner.is_main_thread:
+                prepare_main_thread()
             with Guard(scope.undo):
                 hold = await self._take(scope, self.wait)
             hold.work = TaskWork()
             hold.is_in_block = True
-            self._task = asyncio.current_task()
             if self._lost is not None and self._lost.is_set():
-                self._cancel_task()
+                scope.cancel_task()
             return self
         except BaseException:
             scope.undo()
@@ -137,23 +137,20 @@ class AsyncLock(LockBase):
     @anchored
     async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                         trace: Optional[TracebackType]) -> None:
-        scope, cancelled_by_loss = None, False
+        scope, is_canceled = None, False
         try:
             scope = self._scope_to_end()
-            task, self._task = self._task, None
-            cancelled_by_loss = self._has_cancelled  # Another task may use this object once the lock is released.
-            if cancelled_by_loss and hasattr(task, "uncancel"):  # Python 3.11
-                cancelled_by_loss = task.uncancel() == 0  # type: ignore[union-attr]
+            is_canceled = scope.uncancel_task()
             hold = scope.last_hold()
             if hold is not None:
                 hold.note_outcome(error)
             await self.release()
         except BaseException as failure:
             (scope or self._scope_to_end()).end()
-            if (not isinstance(failure, Error) or error is None
-                    or (cancelled_by_loss and kind is asyncio.CancelledError)):
+            if not isinstance(failure, Error) or error is None:
                 raise
             reraise_if_from_handler()
+        raise_if_interrupted(scope, error, is_canceled)
 
     def __call__(self, function: Function) -> Function:
         """Decorates a function so that each call acquires and releases the lock."""
@@ -181,13 +178,6 @@ class AsyncLock(LockBase):
     def _begin_anew(self, turns: Optional[Turns] = None) -> None:
         super()._begin_anew(turns)
         self._lost = None
-        self._task = None
-        self._has_cancelled = False
-
-    def _cancel_task(self) -> None:
-        if self._task is not None and not self._has_cancelled and self._hold is not None:
-            self._has_cancelled = True
-            self._task.cancel()
 
     async def _take(self, scope: Scope, wait: Optional[float]) -> Hold:
         """After an exception, the caller must undo the scope."""
@@ -221,18 +211,23 @@ class AsyncLock(LockBase):
         loop = asyncio.get_running_loop()
         settled = AsyncFlag()
         lost = self._lost = asyncio.Event()
-        self._task = None
-        self._has_cancelled = False
+        scopes = claim.scopes
 
-        def on_loss(why: str) -> None:
+        def on_loss(ended: Hold) -> None:
             lost.set()
-            if self._lost is lost:
-                self._cancel_task()
+            if ended.is_in_block:
+                for scope in scopes.copy():
+                    scope.cancel_task()
             if self._on_lost is not None:
-                _run_callback(self._on_lost, why)
+                _run_callback(self._on_lost, ended.loss)
 
-        hold = claim.hold = Hold(agent, claim.scopes, settled.set,
-                                 lambda ended: call_soon(loop, on_loss, ended.loss), self._on_wait)
+        def tell_lost(ended: Hold) -> None:
+            call_soon(loop, on_loss, ended)
+            for scope in scopes.copy():
+                if scope.is_block:  # A block that never awaits keeps the loop from canceling it.
+                    interrupt_in_time(scope, scopes, ended)
+
+        hold = claim.hold = Hold(agent, scopes, settled.set, tell_lost, self._on_wait)
         hold.begin(self._request(wait, blocks_thread=False))
         await wait_for_async(settled, hold.agent, wait)
         hold.granted()

@@ -11,7 +11,7 @@ import weakref
 from types import FrameType
 from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
-from ._cleanup import reference_to, run_to_end, unwatch, watch
+from ._cleanup import reference_to, run_due_cleanups, run_to_end, unwatch, watch
 from ._frames import WITH_INSTRUCTIONS
 from ._hold import Hold
 from ._owners import Owner
@@ -68,6 +68,7 @@ class Scope:
     anchor: Optional[weakref.ref[Any]] = None  # Only the scope of a `with` statement has an anchor.
     is_block = False  # The acquisition is a call of __enter__().
     is_nested = False
+    _canceled: Any = None  # This task was canceled because the lock was lost.
 
     def nest_in(self, claim: Claim) -> None:
         self.is_nested = True
@@ -81,7 +82,20 @@ class Scope:
     def has_left_block(self, top: Optional[FrameType]) -> bool:
         """Returns True if the `with` statement has already called __exit__. `top` is its thread's innermost frame."""
         return self.anchor is not None and (self.anchor() is None or (
-            top is not None and top.f_code is _exit_block.__code__ and top.f_locals["scope"] is self))
+            top is not None and top.f_code in (_exit_block.__code__, _exit_async_block.__code__)
+            and top.f_locals["scope"] is self))
+
+    def cancel_task(self) -> None:
+        """Cancels the asyncio task once, unless the scope has ended. Only the task's event loop may call this."""
+        run_due_cleanups()
+        if self._canceled is None and self.claim is not None and self in self.claim.scopes:
+            task: Any = self.owner.task
+            self._canceled = task
+            task.cancel()
+
+    def uncancel_task(self) -> bool:
+        """Returns True if only cancel_task() has canceled the task. Python counts cancellations since 3.11."""
+        return self._canceled is not None and getattr(self._canceled, "uncancel", int)() == 0
 
     def end(self) -> None:
         run_to_end(self._leave_claim)

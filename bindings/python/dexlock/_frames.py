@@ -13,6 +13,7 @@ from typing import List, Optional
 # interpreters do not count references, so the package cannot tell how long their statements last.
 WITH_INSTRUCTIONS = {dis.opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL")
                      if sys.implementation.name == "cpython"}
+ENTER_METHODS = ("__enter__", "__aenter__")
 
 
 def stack_of(frame: Optional[FrameType]) -> List[FrameType]:
@@ -34,12 +35,13 @@ def is_generator(frame: FrameType) -> bool:
 
 def is_wrapper(frame: FrameType) -> bool:
     """Returns True if the frame may hand control to its caller while it holds a lock on that caller's behalf."""
-    return frame.f_code.co_name == "__enter__" or is_generator(frame)
+    return (frame.f_code.co_name in ENTER_METHODS or is_generator(frame)
+            or bool(frame.f_code.co_flags & inspect.CO_ASYNC_GENERATOR))
 
 
-def is_entering_block(frame: FrameType) -> bool:
-    """Since Python 3.14, the call of __enter__() is a separate instruction that follows the lookup."""
-    return not WITH_INSTRUCTIONS.isdisjoint(_instructions(frame)[-2:])
+def is_entering_block(frame: FrameType, awaits: bool = False) -> bool:
+    """Since Python 3.14, the call of __enter__() is a separate instruction after the lookup. Awaiting takes three."""
+    return not WITH_INSTRUCTIONS.isdisjoint(_instructions(frame)[-5 if awaits else -2:])
 
 
 def is_looping(frame: FrameType) -> bool:

@@ -63,7 +63,6 @@ class Hold:
     seen_expired = False  # The latest time that the work checked, the lease had expired.
     is_in_use = False  # The work may have started.
     is_in_block = False  # The outcome of a `with` block is not known yet.
-    is_loss_noticed = False  # The program is stopping by itself, so it must not be interrupted.
     stop_at = 0  # After a loss, the block is interrupted at this time.
     work: Optional[Work] = None  # This finds the block's threads.
     _is_deferred = False  # A thread releases the lock when the work has ended.
@@ -124,7 +123,7 @@ class Hold:
     def why_not_held(self) -> str:
         if self.process != os.getpid():
             return "it belongs to the process that this one was forked from"
-        return self.loss or "its lease has expired"
+        return self.loss or self._with_cause("its lease has expired")
 
     def granted(self) -> Hold:
         """Raises why it was refused."""
@@ -140,24 +139,16 @@ class Hold:
         left = self.remaining()
         return left > 0 and left >= need
 
-    def note_checked(self, left: float, need: float = 0) -> None:
-        self.seen_expired = left <= 0
-        self.is_loss_noticed = left <= 0 or left < need
-
     def require(self, need: float) -> None:
         left = self.remaining()
-        self.note_checked(left, need)
+        self.seen_expired = left <= 0
         if left <= 0:
             raise Lost("the lock is lost: " + self.why_not_held())
         if left < need:
-            raise Lost("the lease has only %.3f s left" % left)
+            raise Lost(self._with_cause("the lease has only %.3f s left" % left))
 
     def call(self, do: str, **keys: Any) -> Event:
-        try:
-            return call(self.agent, do, lock=self._number, **keys)
-        except Lost:
-            self.is_loss_noticed = True
-            raise
+        return call(self.agent, do, lock=self._number, **keys)
 
     async def call_async(self, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any) -> Event:
         return await call_async(self.agent, do, expected, lock=self._number, **keys)
@@ -236,6 +227,10 @@ class Hold:
         _deferred.pop(self, None)
         self.agent.forget(self._number)
         self._is_forgotten = True
+
+    def _with_cause(self, text: str) -> str:
+        why = self.agent.why_overdue.get(self._number)
+        return "%s: %s" % (text, why) if why else text
 
     def _defer_release(self) -> bool:
         """Returns True if threads may still be working. The agent then keeps renewing until they have finished."""

@@ -1,8 +1,8 @@
 """Stops a `with` block whose lock is lost, as the last resort before the next holder can start.
 
-The exception is raised once, only while the block's frame is on a thread's stack, and never inside this package or
-after the program has noticed the loss. A signal delivers it to the main thread, and also ends a system call there.
-Any other thread receives it when it next runs Python code.
+The exception is raised once, only while the block's frame is on a thread's stack, and never inside this package.
+A signal delivers it to the main thread, and also ends a system call there. Any other thread receives it when it next
+runs Python code.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import functools
 import itertools
 import operator
+import os
 import signal
 import sys
 import threading
@@ -23,12 +24,16 @@ from ._errors import Lost
 from ._frames import package_of, stack_of
 from ._green import call_in_hub, has_greenlets
 from ._hold import Hold
+from ._lazy import asyncio
 from ._signals import handle_if_unused, is_handled_by
+from ._threads import start_thread
 
 RETRY_PERIOD = 0.02  # seconds
 SIGNAL = getattr(signal, "SIGRTMAX") - 3 if hasattr(signal, "SIGRTMAX") else int(signal.SIGURG)
 
 _due: Dict[Interruption, None] = {}
+_in_tasks: Dict[Interruption, None] = {}  # These have no thread yet.
+_watchers: Dict[int, object] = {}  # A process has an entry while one of its threads watches _in_tasks.
 _is_prepared = False
 
 
@@ -45,41 +50,20 @@ class LockLost(BaseException):
         self.interruption.is_delivered = True
 
 
-class LossEvent(threading.Event):
-    """Records whether the program has seen that the event is set."""
-
-    is_noticed = False
-
-    def is_set(self) -> bool:
-        return self._note(super().is_set())
-
-    def wait(self, timeout: Optional[float] = None) -> bool:
-        return self._note(super().wait(timeout))
-
-    def clear(self) -> None:
-        super().clear()
-        self.is_noticed = False
-
-    def _note(self, is_set: bool) -> bool:
-        self.is_noticed = self.is_noticed or is_set
-        return is_set
-
-
 class Interruption:
 
-    def __init__(self, scope: Scope, scopes: Dict[Scope, Any], hold: Hold, event: threading.Event) -> None:
+    def __init__(self, scope: Scope, scopes: Dict[Scope, Any], hold: Hold) -> None:
         self.scope = scope
         self.is_delivered = False
         self._scopes = scopes
         self.hold = hold
-        self._event = event
         # Only a class can be raised in another thread, so each interruption has its own.
         self.exception = type(LockLost.__name__, (LockLost,), {"interruption": self, "__module__": "dexlock"})
 
     def run(self) -> None:
-        """Runs on a thread of its own, from the loss until the block needs no interruption any longer."""
+        """Runs on a thread of its own, until the block needs no interruption any longer."""
         try:
-            while self._is_needed():
+            while self.is_needed():
                 if now_ms() >= self.hold.stop_at:
                     _due[self] = None
                     if has_greenlets():
@@ -96,12 +80,11 @@ class Interruption:
             if package_of(frame) == __package__ and (frame is top or frame.f_code.co_name != "call_with_lock"):
                 return False
             if id(frame) in self.scope.owner.blocks:
-                return self._is_needed()
+                return self.is_needed()
         return False
 
-    def _is_needed(self) -> bool:
-        return self.scope in self._scopes and not (
-            self.is_delivered or self.hold.is_loss_noticed or getattr(self._event, "is_noticed", False))
+    def is_needed(self) -> bool:
+        return self.scope in self._scopes and not self.is_delivered
 
     def _raise_in_greenlet(self) -> None:
         greenlet: Any = self.scope.owner.thread
@@ -125,6 +108,51 @@ class Interruption:
             send = functools.partial(ctypes.pythonapi.PyThreadState_SetAsyncExc, ctypes.c_ulong(thread))
             if any(map(send, itertools.compress([ctypes.py_object(self.exception)], is_unchanged))):
                 self.is_delivered = True  # The exception stays pending, and must not be sent again.
+
+
+def interrupt_in_time(scope: Scope, scopes: Dict[Scope, Any], hold: Hold) -> None:
+    interruption = Interruption(scope, scopes, hold)
+    if scope.owner.task is None:
+        start_thread("dex-lock interruption", interruption.run)
+    else:
+        _in_tasks[interruption] = None
+        _start_watcher()
+
+
+def _start_watcher() -> None:
+    mark = object()
+    if _in_tasks and _watchers.setdefault(os.getpid(), mark) is mark:
+        start_thread("dex-lock lost tasks", _watch_tasks)
+
+
+def _watch_tasks() -> None:
+    """Thousands of tasks can lose their locks together. Most are canceled in time, and never need a thread."""
+    try:
+        while _in_tasks:
+            time.sleep(RETRY_PERIOD)
+            for interruption in _in_tasks.copy():
+                if not interruption.is_needed():
+                    del _in_tasks[interruption]
+                elif now_ms() >= interruption.hold.stop_at:
+                    start_thread("dex-lock interruption", interruption.run)
+                    del _in_tasks[interruption]
+    finally:
+        del _watchers[os.getpid()]
+        _start_watcher()
+
+
+def raise_if_interrupted(scope: Optional[Scope], error: Optional[BaseException], is_canceled: bool) -> None:
+    """Raises Lost if the package itself has caused the exception that leaves the block."""
+    if error is None or scope is None or scope.claim is None or scope.claim.hold is None:
+        return
+    if _is_interruption_of(scope, error) or (is_canceled and isinstance(error, asyncio.CancelledError)):
+        raise Lost("the block was interrupted because the lock was lost: " + scope.claim.hold.loss) from error
+
+
+def _is_interruption_of(scope: Scope, error: BaseException) -> bool:
+    if type(error).__name__ == "BaseExceptionGroup":  # A task group inside the block wraps the exception.
+        return any([_is_interruption_of(scope, inner) for inner in getattr(error, "exceptions")])
+    return isinstance(error, LockLost) and error.interruption.scope is scope
 
 
 def prepare_main_thread() -> None:

@@ -14,13 +14,14 @@ from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
 from ._anyio import announce_to_pool
+from ._calls import call_soon
 from ._claim import Claim, Scope, anchored, scope_of_block, scope_of_call
 from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._flag import Flag
 from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Wanted
-from ._interrupt import Interruption, LockLost, LossEvent, prepare_main_thread
+from ._interrupt import interrupt_in_time, prepare_main_thread, raise_if_interrupted
 from ._lazy import asyncio
 from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._owners import Scopes
@@ -36,8 +37,8 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 class Lock(LockBase):
     """A distributed lock. Threads that share one Lock object hold it one at a time.
 
-    If the lock is lost and the program has not noticed, a `with` block is interrupted before the next holder can start,
-    and raises Lost. After a fork, the parent still holds the lock. The child can acquire it separately.
+    If the lock is lost, a `with` block is interrupted before the next holder can start, and raises Lost. In asyncio,
+    its task is canceled. After a fork, the parent still holds the lock. The child can acquire it separately.
     `on_lost` and `on_wanted` are called on separate threads.
     """
 
@@ -137,9 +138,10 @@ class Lock(LockBase):
     @anchored
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
-        scope = None
+        scope, is_canceled = None, False
         try:
             scope = self._scope_to_end()
+            is_canceled = scope.uncancel_task()
             hold = scope.last_hold()
             if hold is not None:
                 hold.note_outcome(error)
@@ -149,9 +151,7 @@ class Lock(LockBase):
             if not isinstance(failure, Error) or error is None:
                 raise
             reraise_if_from_handler()
-        if isinstance(error, LockLost) and error.interruption.scope is scope:
-            why = error.interruption.hold.loss
-            raise Lost("the block was interrupted because the lock was lost: " + why) from error
+        raise_if_interrupted(scope, error, is_canceled)
 
     def __call__(self, function: Function) -> Function:
         """Decorates a function so that each call acquires and releases the lock."""
@@ -180,7 +180,7 @@ class Lock(LockBase):
 
     def _begin_anew(self, turns: Optional[Turns] = None) -> None:
         super()._begin_anew(turns)
-        self._lost = LossEvent()
+        self._lost = threading.Event()
 
     def _time_left(self, hold: Hold) -> float:
         if hold.remaining() <= 0:
@@ -242,7 +242,10 @@ class Lock(LockBase):
             start_thread("dex-lock on_lost", self._on_lost, hold.loss)
             return
         for scope in [scope for scope in scopes.copy() if scope.is_block][:1]:
-            start_thread("dex-lock interruption", Interruption(scope, scopes, hold, self._lost).run)
+            task: Any = scope.owner.task
+            if hasattr(task, "get_loop"):  # Trio's tasks cannot be canceled from outside.
+                call_soon(task.get_loop(), scope.cancel_task)
+            interrupt_in_time(scope, scopes, hold)
 
     def _tell_wanted(self, wanted: Wanted) -> None:
         if self._on_wanted is not None:

@@ -62,7 +62,7 @@ class LockBase(Connected):
         any_of         Names alternatives to `name`. The first free lock is taken, and `tokens` shows which.
         fifo           Serves waiters strictly in order of arrival.
         fences         Makes `previous` report a holder that did not release the lock. Call fenced() once it is stopped.
-        on_lost        Is called with the reason when the lock is lost. A synchronous block is then not interrupted, so
+        on_lost        Is called with the reason when the lock is lost. The block of a Lock is then not interrupted, so
                        the callback must stop the work.
         on_wait        Is called with the reason for waiting. It must return immediately.
         once           The key of a job that must run only once. A `with` block raises AlreadyDone if the job is done,
@@ -119,7 +119,7 @@ class LockBase(Connected):
         if hold is None:
             return 0.0
         left = self._time_left(hold)
-        hold.note_checked(left)
+        hold.seen_expired = left <= 0
         return left
 
     @property

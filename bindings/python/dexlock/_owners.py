@@ -16,8 +16,8 @@ import weakref
 from types import FrameType
 from typing import Any, Dict, Iterable, List, Optional, Tuple
 
-from ._frames import (driver_of, is_driving, is_entering_block, is_exit_stack, is_generator, is_looping, is_wrapper,
-                      package_of, stack_of, tag_of)
+from ._frames import (ENTER_METHODS, driver_of, is_driving, is_entering_block, is_exit_stack, is_generator, is_looping,
+                      is_wrapper, package_of, stack_of, tag_of)
 from ._green import current_thread
 from ._handlers import reraise_if_from_handler
 from ._lazy import asyncio
@@ -59,7 +59,7 @@ class Owner:
         self.is_main_thread = threading.get_ident() == threading.main_thread().ident
         self._frame = id(frame) if is_statement else _NO_FRAME
         self.blocks = [self._frame]  # These frames have the block, and the blocks that use it as a context manager.
-        if frame is None or not is_statement or is_generator(frame):
+        if frame is None or not is_statement or is_wrapper(frame):
             self._examine(stack_of(frame))
 
     def is_caller(self) -> bool:
@@ -83,7 +83,8 @@ class Owner:
 
     def _examine(self, stack: List[FrameType]) -> None:
         for inner, outer in zip(itertools.takewhile(is_wrapper, stack), stack[1:]):
-            if inner.f_code.co_name == "__enter__" and is_entering_block(outer):
+            name = inner.f_code.co_name
+            if name in ENTER_METHODS and is_entering_block(outer, awaits=name == "__aenter__"):
                 self.blocks.append(id(outer))
         if self.task is not None:
             return

@@ -94,7 +94,6 @@ class Run:
             raise self._error
         kind, _, number = self._reply.partition(" ")
         if kind == "lost":
-            self._hold.is_loss_noticed = True
             raise Lost("the command was stopped because the lock's lease was not renewed in time")
         if kind == "errno":
             raise OSError(int(number), os.strerror(int(number)), os.fspath(self._words[0]))

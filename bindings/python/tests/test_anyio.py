@@ -140,7 +140,10 @@ async def main():
 
     def test_a_request_that_is_canceled_while_it_waits_does_not_keep_the_lock(self):
         self.check("""
-dexlock._anyio.COLLECTION_PERIOD = 0
+import gc
+
+gc.disable()
+dexlock._anyio.COLLECTION_PERIOD = 3600  # A small program does not wait that long.
 
 def dependency():
     yield from block(dexlock.RLock("x", timeout=3600))
@@ -153,6 +156,7 @@ async def main():
         await until(lambda: dexlock.inspect("x").waiters)
         request.cancel()
         await asyncio.wait([request], timeout=0.1)
+        request.cycle = request
         del request
     async with dexlock.AsyncLock("x"):
         pass

@@ -1,5 +1,6 @@
-"""A synchronous block is interrupted when its lock is lost. These tests decide when the time to stop is over."""
+"""A block is interrupted when its lock is lost. These tests decide when the time to stop is over."""
 
+import asyncio
 import contextlib
 import math
 import signal
@@ -25,6 +26,12 @@ def work(seconds=PATIENCE):
 @contextlib.contextmanager
 def wrapped(lock):
     with lock:
+        yield
+
+
+@contextlib.asynccontextmanager
+async def wrapped_async(lock):
+    async with lock:
         yield
 
 
@@ -98,20 +105,48 @@ class LossTest(PlaceTest):
                 self.assertRaises(dexlock.Lost, result.result)
             self.clock.reset_mock()
 
-    def test_a_program_that_has_noticed_the_loss_is_left_alone(self):
-        def checks(lock):
-            with contextlib.suppress(dexlock.Lost):
-                return lock.check()
-            return True
+    def test_a_block_that_has_seen_the_loss_is_interrupted_when_its_time_is_over(self):
+        self.clock.return_value = 0
+        with self.assertRaisesRegex(dexlock.Lost, "interrupted"), self.lock() as lock:
+            self.lose()
+            self.assertTrue(lock.lost.wait(PATIENCE))
+            self.assertFalse(lock.locked())
+            self.assertRaises(dexlock.Lost, lock.check)
+            work(0.1)
+            self.clock.return_value = math.inf
+            work()
+        self.assertEqual(math.inf, self.clock.return_value)
 
-        for notices in checks, lambda lock: not lock.locked(), lambda lock: lock.lost.is_set():
-            self.clock.return_value = 0
-            with self.assertRaisesRegex(dexlock.Lost, "^the lock was lost"), self.lock() as lock:
+    def test_a_synchronous_block_that_awaits_is_canceled(self):
+        async def block(manager):
+            with self.assertRaises(dexlock.Lost), manager:
                 self.lose()
-                eventually(lambda: threading.Event.is_set(lock.lost))
-                self.assertTrue(notices(lock))
-                self.clock.return_value = math.inf
-                work(0.1)
+                await asyncio.sleep(PATIENCE)
+                self.fail("the task was not canceled")
+            await asyncio.sleep(0)
+            self.assertEqual(0, getattr(asyncio.current_task(), "cancelling", int)())
+
+        self.clock.return_value = 0
+        for manager in self.lock(), self.lock(dexlock.RLock), wrapped(self.lock()):
+            asyncio.run(block(manager))
+
+    def test_an_asynchronous_block_that_never_awaits_is_interrupted_on_any_thread(self):
+        async def block(manager):
+            with self.assertRaisesRegex(dexlock.Lost, "interrupted"):
+                async with manager, getattr(asyncio, "TaskGroup", contextlib.AsyncExitStack)():
+                    self.lose()
+                    work()
+            await asyncio.sleep(0.01)  # No cancellation follows.
+
+        with ThreadPoolExecutor(1) as pool:
+            for wrap in lambda lock: lock, wrapped_async:
+                asyncio.run(block(wrap(self.lock(dexlock.AsyncLock))))
+                pool.submit(asyncio.run, block(wrap(self.lock(dexlock.AsyncLock)))).result()
+
+    def test_a_failed_check_says_why_the_lease_was_not_renewed(self):
+        with self.lock() as lock:
+            agent()._on_event({"event": "overdue", "lock": lock._hold._number, "why": "connection refused"})
+            self.assertRaisesRegex(dexlock.Lost, "s left.*connection refused", lock.check, need=7200)
 
     def test_a_program_with_a_callback_is_left_alone(self):
         called = threading.Event()

@@ -22,7 +22,7 @@ class TimedRunTest(RunCase):
 
     def test_a_command_that_ignores_sigterm_is_killed_in_time_while_python_and_its_agent_are_stopped(self):
         program = self.python("import dexlock\n"
-                              "with dexlock.Lock('x', **%r) as lock:\n"
+                              "with dexlock.Lock('x', on_lost=id, **%r) as lock:\n"
                               "    try: lock.run(['sh', 'work', ''])\n"
                               "    except dexlock.Lost: print('lost', flush=True)" % LOCK)
         self.wait_for_start()
