@@ -149,6 +149,7 @@ is_free() {
   freeze_store "$PLACE/store"
   touch "$PLACE/enough"
   [ "$(status_of one)" = 1 ]
+  grep -q 'a lock may stay held until it expires' "$PLACE/one.err"
 }
 
 # After a slow reply, the agent is willing to wait for longer than the minute after which the release itself fails.

@@ -59,6 +59,7 @@ is_free() { # NAME
     agent_ends "$name"
     is_held "$name" || { echo "$name was released" && false; }
   done
+  grep -q 'lock exited is left to expire, because a child process is still running' exited.err
 }
 
 # bats test_tags=timed

@@ -272,6 +272,9 @@ examples:
     loop.run();
     if (!loop.end()) {
       static_cast<void>(give_up_releases());
+      complain_at_once(
+          "warning: the lock servers did not confirm this program's last requests in time, so a "
+          "lock may stay held until it expires | check the servers with dex-lock status");
       std::_Exit(static_cast<int>(ExitStatus::not_held));  // threads are at work still
     }
   }

@@ -70,6 +70,11 @@ std::optional<std::chrono::nanoseconds> ChildWaits::check() {
     for (auto next = waits_.begin(); next != waits_.end();) {
       const auto one = next++;
       const auto why = reason(one->second, running, false);
+      if (why && now >= give_up_at_ && !std::exchange(has_given_up_, true)) {
+        complain_at_once("warning: lock " + one->second.wait.name +
+                         " is left to expire, because a child process is still running | stop the "
+                         "program's children before it exits, or release the lock");
+      }
       if (!why || now >= give_up_at_) {
         waits_.extract(one).mapped().wait.then(running && !why);
       } else if (now >= one->second.warn_at) {

@@ -58,6 +58,7 @@ class ChildWaits {
   std::map<AgentId, Pending> waits_;
   std::chrono::nanoseconds due_{};
   std::chrono::nanoseconds give_up_at_ = std::chrono::nanoseconds::max();
+  bool has_given_up_ = false;
 };
 
 }  // namespace dexlock
