@@ -12,7 +12,7 @@
 
 import {hostname} from "node:os";
 import {setTimeout as sleep} from "node:timers/promises";
-import {Client, Lost} from "dexlock";
+import {Client, DexLockError, Lost, NoMajority, OutcomeUnknown} from "dexlock";
 import pg from "pg";
 
 const pool = new pg.Pool({connectionString: process.env.DATABASE_URL, connectionTimeoutMillis: 2_000, query_timeout: 2_000});
@@ -47,7 +47,8 @@ while (!shutdown.signal.aborted) {
     });
   } catch (error) {
     if (shutdown.signal.aborted) break;
-    if (["bad_argument", "bad_config", "not_permitted"].includes(error.code)) throw error;
+    const isTemporary = [Lost, NoMajority, OutcomeUnknown].some((kind) => error instanceof kind);
+    if (error instanceof DexLockError && !isTemporary) throw error; // Waiting cannot cure this.
     console.error(`campaigning again: ${error.message}`);
     await sleep(1_000);
   }

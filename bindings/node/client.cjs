@@ -72,7 +72,9 @@ class Client {
       held.done();
     } catch (error) {
       await Lock.releaseAfterError(held).catch(() => {}); // The first error says more.
-      throw error;
+      // Node.js wraps a signal's reason in an AbortError.
+      const {name: kind, cause} = Object(error);
+      throw kind === "AbortError" && held.signal.aborted && cause === held.signal.reason ? cause : error;
     }
     await held.release();
     return result;

@@ -144,6 +144,12 @@ test("a loss names the servers that did not answer", async () => {
   await assert.rejects(lock.release(), /a\.sock: (no answer yet|not responding|received no response)/);
 });
 
+test("work that the lock's signal has aborted fails with the loss", () =>
+  assert.rejects(dexlock.withLock("aborted", async ({signal}) => {
+    signalAgent("SIGKILL");
+    await sleep(600_000, undefined, {signal});
+  }), dexlock.Lost));
+
 test("a killed agent is a loss at once, and the next lock has another", async () => {
   const lock = await dexlock.lock("k", {timeout: 3_600_000});
   const waiting = dexlock.lock("k");

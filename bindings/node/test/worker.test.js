@@ -36,8 +36,9 @@ test("the worker survives an outage, is fenced, steps down, and reports wrong se
   symlinkSync(join(TOOLS, "pg"), join(process.env.HOME, "node_modules/pg"));
   writeFileSync(join(process.env.HOME, "worker.mjs"), EXAMPLE);
   let errors = "";
-  function startWorker(servers) {
-    const worker = start(process.execPath, ["worker.mjs"], {cwd: process.env.HOME, env: {...process.env, DATABASE_URL: servers}});
+  function startWorker(servers, variables = {}) {
+    const env = {...process.env, ...variables, DATABASE_URL: servers};
+    const worker = start(process.execPath, ["worker.mjs"], {cwd: process.env.HOME, env});
     t.after(() => worker.kill("SIGKILL"));
     worker.stderr.on("data", (text) => errors += text);
     return worker;
@@ -64,4 +65,5 @@ test("the worker survives an outage, is fenced, steps down, and reports wrong se
 
   assert.deepEqual(await once(startWorker(url.replace("app@", "unknown@")), "close"), [1, null]);
   assert.match(errors, /not_permitted|bad_config/);
+  assert.deepEqual(await once(startWorker(url, {DEXLOCK_PROGRAM: "/nonexistent"}), "close"), [1, null]);
 });
