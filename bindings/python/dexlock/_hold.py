@@ -143,9 +143,18 @@ class Hold:
         left = self.remaining()
         self.seen_expired = left <= 0
         if left <= 0:
-            raise Lost("the lock is lost: " + self.why_not_held())
+            raise self.lost_error("the lock is lost: " + self.why_not_held())
         if left < need:
-            raise Lost(self._with_cause("the lease has only %.3f s left" % left))
+            raise self.lost_error(self._with_cause("the lease has only %.3f s left" % left))
+
+    def lost_error(self, text: str) -> Lost:
+        """A block is not interrupted while it handles the result."""
+        error = Lost(text)
+        setattr(error, "_request", (id(self.agent), self._number))
+        return error
+
+    def has_raised(self, error: BaseException) -> bool:
+        return getattr(error, "_request", None) == (id(self.agent), self._number)
 
     def call(self, do: str, **keys: Any) -> Event:
         return call(self.agent, do, lock=self._number, **keys)

@@ -1,8 +1,8 @@
 """Stops a `with` block whose lock is lost, as the last resort before the next holder can start.
 
-The exception is raised once, only while the block's frame is on a thread's stack, and never inside this package.
-A signal delivers it to the main thread, and also ends a system call there. Any other thread receives it when it next
-runs Python code.
+The exception is raised once, only while the block's frame is on a thread's stack, and never inside this package or
+a cleanup that the loss has caused. A signal delivers it to the main thread, and also ends a system call there. Any
+other thread receives it when it next runs Python code.
 """
 
 from __future__ import annotations
@@ -83,6 +83,12 @@ class Interruption:
                 return self.is_needed()
         return False
 
+    def is_cleaning_up(self, error: Optional[BaseException]) -> bool:
+        """`error` is the exception that the block's thread is handling."""
+        while error is not None and not self.hold.has_raised(error):
+            error = error.__context__
+        return error is not None
+
     def is_needed(self) -> bool:
         return self.scope in self._scopes and not self.is_delivered
 
@@ -93,7 +99,7 @@ class Interruption:
 
     def _raise_in_thread(self) -> None:
         for thread, top in sys._current_frames().items():
-            if not self.applies_to(top):
+            if not self.applies_to(top) or self.is_cleaning_up(_handled_by(thread)):
                 continue
             if thread == threading.main_thread().ident and is_handled_by(SIGNAL, _on_signal):
                 signal.pthread_kill(thread, SIGNAL)
@@ -108,6 +114,14 @@ class Interruption:
             send = functools.partial(ctypes.pythonapi.PyThreadState_SetAsyncExc, ctypes.c_ulong(thread))
             if any(map(send, itertools.compress([ctypes.py_object(self.exception)], is_unchanged))):
                 self.is_delivered = True  # The exception stays pending, and must not be sent again.
+
+
+def _handled_by(thread: int) -> Optional[BaseException]:
+    """Python 3.9 cannot tell, and 3.10 and 3.11 return a triple."""
+    by_thread: Dict[int, Any] = getattr(sys, "_current_exceptions", dict)()
+    handled = by_thread.get(thread)
+    error: Optional[BaseException] = handled[1] if isinstance(handled, tuple) else handled
+    return error
 
 
 def interrupt_in_time(scope: Scope, scopes: Dict[Scope, Any], hold: Hold) -> None:
@@ -164,5 +178,5 @@ def prepare_main_thread() -> None:
 
 def _on_signal(number: int, frame: Optional[FrameType]) -> None:
     for interruption in _due.copy():
-        if interruption.applies_to(frame):
+        if interruption.applies_to(frame) and not interruption.is_cleaning_up(sys.exc_info()[1]):
             raise interruption.exception()

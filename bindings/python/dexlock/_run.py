@@ -15,7 +15,7 @@ import threading
 from typing import IO, TYPE_CHECKING, Any, Callable, List, Mapping, Optional, Sequence, Union
 
 from ._calls import AsyncFlag
-from ._errors import Error, Lost
+from ._errors import Error
 from ._flag import Flag
 from ._lazy import asyncio
 from ._program import cannot_run
@@ -94,7 +94,7 @@ class Run:
             raise self._error
         kind, _, number = self._reply.partition(" ")
         if kind == "lost":
-            raise Lost("the command was stopped because the lock's lease was not renewed in time")
+            raise self._hold.lost_error("the command was stopped because the lock's lease was not renewed in time")
         if kind == "errno":
             raise OSError(int(number), os.strerror(int(number)), os.fspath(self._words[0]))
         if kind == "timeout":

@@ -92,7 +92,8 @@ class LossTest(PlaceTest):
                 for _ in lines:
                     pass
 
-        for block in fails, returns:
+        # Before 3.11, the interpreter delivers the exception where the package cannot tell that the block is ending.
+        for block in (fails, returns) if sys.version_info >= (3, 11) else (returns,):
             ours, theirs = socket.socketpair()
             with ours, open(ours.fileno(), "rb", closefd=False) as lines, ThreadPoolExecutor(1) as pool, theirs:
                 result = pool.submit(block)
@@ -116,6 +117,24 @@ class LossTest(PlaceTest):
             self.clock.return_value = math.inf
             work()
         self.assertEqual(math.inf, self.clock.return_value)
+
+    def test_a_cleanup_after_a_failed_check_is_not_cut_short(self):
+        def block():
+            self.clock.return_value = 0
+            with self.lock() as lock:
+                try:
+                    self.lose()
+                    self.assertTrue(lock.lost.wait(PATIENCE))
+                    lock.check()
+                finally:
+                    self.clock.reset_mock()
+                    self.clock.return_value = math.inf
+                    eventually(lambda: self.clock.call_count > 3)
+
+        self.assertRaisesRegex(dexlock.Lost, "^the lock is lost", block)
+        if sys.version_info >= (3, 10):
+            with ThreadPoolExecutor(1) as pool:
+                self.assertRaisesRegex(dexlock.Lost, "^the lock is lost", pool.submit(block).result)
 
     def test_a_synchronous_block_that_awaits_is_canceled(self):
         async def block(manager):
