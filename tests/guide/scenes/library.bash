@@ -2,7 +2,8 @@
 
 varies '"version":"[^"]+"'
 varies '"(?:token|nightly)":\d'
-varies '"(?:pid|remaining_ms|deadline_ms)":\d+'
+varies '"(?:pid|remaining_ms|deadline_ms|valid_ms)":\d+'
+varies '"in_container":(?:true|false)'
 
 # The agent exits once the page has closed its input.
 finish() {
