@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from typing import Optional
 
 from ._handlers import is_from_handler
@@ -14,10 +15,11 @@ def failure_status(error: BaseException) -> int:
 
 
 def is_interruption(error: Optional[BaseException]) -> bool:
-    """Returns True if the error results from a cancellation, a signal or an exit, which can leave work running."""
+    """Returns True if the error results from a cancellation, a timeout, a signal or an exit. Work may be left then."""
     seen = set()
     while error is not None and id(error) not in seen:
-        if not isinstance(error, (Exception, GeneratorExit)) or is_from_handler(error):
+        if (not isinstance(error, (Exception, GeneratorExit)) or isinstance(error, subprocess.TimeoutExpired)
+                or is_from_handler(error)):
             return True
         seen.add(id(error))
         error = error.__cause__ or error.__context__

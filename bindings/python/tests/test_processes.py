@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import subprocess
 import time
 import unittest.mock
 
@@ -69,6 +70,16 @@ time.sleep(3600)
         killed = time.monotonic()
         eventually(lambda: self.is_free("x"))
         self.assertGreater(time.monotonic() - killed, 4)  # of ten seconds, less what had passed since a renewal
+
+    def test_a_block_that_times_out_waiting_for_a_child_keeps_its_lock_until_the_child_has_ended(self):
+        with self.assertRaises(subprocess.TimeoutExpired), dexlock.Lock("x", timeout=3600):
+            child = subprocess.Popen(["sleep", "3600"])
+            self.addCleanup(child.wait)
+            self.addCleanup(child.kill)
+            child.wait(0.01)
+        self.assertEqual(1, len(dexlock.inspect("x").holders))
+        child.kill()
+        eventually(lambda: not dexlock.inspect("x").holders)
 
     def test_forked_workers_take_turns(self) -> None:
         worker = self.python("""
