@@ -1,4 +1,4 @@
-"""The row `costs` of bench/peers, which counts a client's instructions and system calls per cycle.
+"""The row `costs` of bench/peers, which counts the instructions and system calls of a cycle.
 
 bench/README.md describes the method.
 """
@@ -11,14 +11,13 @@ import re
 import signal
 import subprocess
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
-from services import SPARE_SECONDS, NotMeasured, Service, bound, found
+from services import SPARE_SECONDS, DexLock, NotMeasured, Service, bound, found
 
 SHORT_RUN = 100
 LONG_RUN = 1100
-INSTRUCTIONS_GOAL = 70_000
-SYSTEM_CALLS_GOAL = 18
+NAMES = 10_000
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,6 +52,7 @@ CALLGRIND = Counter("callgrind", "valgrind -q --vgdb=no --tool=callgrind --callg
 PERF = Counter("perf stat", "perf stat -x, -e raw_syscalls:sys_enter -o report --", r"^(\d+),.*raw_syscalls")
 STRACE = Counter("strace, which slows the client so that more replies arrive together",
                  "strace -f -c -U calls,name -o report --", r"^ *(\d+) total$")
+PATH_CALLS = Counter("strace", "strace -f --seccomp-bpf -e trace=%file -c -U calls,name -o report --", STRACE.total)
 
 
 def run_to_end(command: Sequence[str], environment: dict[str, str], directory: str) -> None:
@@ -78,25 +78,65 @@ def system_call_counter() -> Counter:
     return PERF
 
 
-def print_counts(services: Sequence[Service], what: str, counter: Counter, goal: int) -> None:
-    print("\nclient %s per cycle, counted by %s" % (what, counter.title))
-    for service in services:
+def server_instructions(servers: Service, cycles: int) -> float:
+    """Returns the mean of the servers. All of them run under callgrind, so that none falls behind and batches."""
+    if not isinstance(servers, DexLock):
+        raise NotMeasured("only dex-lock's servers are counted")
+    found("valgrind")
+    with tempfile.TemporaryDirectory(prefix="dex-lock-bench.", dir="/var/tmp") as directory:
         try:
-            if service.why_not is not None:
-                raise NotMeasured(service.why_not)
-            # Without this run, only the short run would pay for creating the lock and the client's state.
-            service.measure("repeat", 0, SHORT_RUN)
-            count = counter.per_cycle(service)
-        except (NotMeasured, OSError, subprocess.TimeoutExpired) as error:
-            print("  %-24s not measured: %s" % (service.title, error))
-            continue
-        if service.name == "dex-lock":
-            bound(service.title, count, goal, form="%10.1f")
-        else:
-            print("  %-40s %10.1f" % (service.title, count))
+            servers.restart("valgrind", "-q", "--vgdb=no", "--tool=callgrind", "--trace-children=yes",
+                            "--callgrind-out-file=%s/%%p" % directory)
+            pids = servers.pids()
+            servers.measure("repeat", 0, cycles)
+        finally:
+            servers.restart()
+        totals = [re.search(CALLGRIND.total, pathlib.Path(directory, str(pid)).read_text(), re.MULTILINE)
+                  for pid in pids]
+    if not all(totals):
+        raise NotMeasured("callgrind counted nothing")
+    return sum(int(total[1]) for total in totals if total) / len(totals)
+
+
+def server_instructions_per_cycle(servers: Service) -> float:
+    return (server_instructions(servers, LONG_RUN) - server_instructions(servers, SHORT_RUN)) / (LONG_RUN - SHORT_RUN)
+
+
+@dataclasses.dataclass(frozen=True)
+class Cost:
+    name: str
+    title: str
+    per_cycle: Callable[[Service], float]
+    goal: float
+
+
+def all_costs() -> list[Cost]:
+    calls = system_call_counter()
+    return [
+        Cost("client", "client instructions per cycle, counted by callgrind", CALLGRIND.per_cycle, 60_000),
+        Cost("calls", "client system calls per cycle, counted by " + calls.title, calls.per_cycle, 18),
+        Cost("paths", "client system calls on paths per cycle, counted by strace", PATH_CALLS.per_cycle, 5),
+        Cost("server", "instructions of each server per cycle, counted by callgrind", server_instructions_per_cycle,
+             25_000),
+    ]
 
 
 def print_costs(services: Sequence[Service]) -> None:
-    pair = [service for service in services if service.name in ("dex-lock", "redlock")]
-    print_counts(pair, "instructions", CALLGRIND, INSTRUCTIONS_GOAL)
-    print_counts(pair, "system calls", system_call_counter(), SYSTEM_CALLS_GOAL)
+    for cost in all_costs():
+        print("\n" + cost.title)
+        for service in services:
+            if service.name != "dex-lock" and (service.name != "redlock" or cost.name == "server"):
+                continue
+            try:
+                if service.why_not is not None:
+                    raise NotMeasured(service.why_not)
+                # Without this run, only the short run would pay for creating the client's state.
+                service.measure("repeat", 0, SHORT_RUN)
+                count = cost.per_cycle(service)
+            except (NotMeasured, OSError, subprocess.TimeoutExpired) as error:
+                print("  %-24s not measured: %s" % (service.title, error))
+                continue
+            if service.name == "dex-lock":
+                bound(service.title, count, cost.goal, form="%10.1f")
+            else:
+                print("  %-40s %10.1f" % (service.title, count))

@@ -3,11 +3,11 @@
 //
 //   peers_bench list                      the services that this program can measure
 //   peers_bench messages serve PORT       one of the servers that only answer, see messages.hpp
-//   peers_bench SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]
+//   peers_bench [--names N] SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]
 //
 // FIGURE:    cycles    of NUMBER clients
 //            names     the same with a new lock name for each cycle
-//            program   the same of dex-lock, without a thread for each
+//            program   the same with asynchronous calls, without a thread for each
 //            programs  the same with a process for each
 //            messages  the same of `messages`
 //            batched   the same of `messages`, on one connection to each server
@@ -21,6 +21,8 @@
 //            hold      NUMBER locks until the end of standard input
 //            pause     the longest time between two grants of one client, from the first byte of
 //                      standard input to its end
+// N:         how many lock names the clients of cycles, program, programs, calls and repeat take in
+//            turn. Without it, each client has one name.
 // SERVERS:   HOST:PORT,...
 // PIDS:      of the servers, PID,... or empty
 //
@@ -47,7 +49,6 @@
 #include <thread>
 
 #include "bench/cpu_time.hpp"
-#include "bench/peer/dex_lock.hpp"
 #include "bench/peer/lock_client.hpp"
 #include "bench/peer/messages.hpp"
 #include "bench/peer/waiters.hpp"
@@ -66,6 +67,21 @@ struct Order {
   Seconds length{};
   std::size_t number = 0;
   std::size_t programs = 1;
+  std::size_t names = 0;
+
+  [[nodiscard]] std::vector<NameCycle> names_of(std::size_t clients) const {
+    std::vector<NameCycle> cycles;
+    for (std::size_t i = 0; i < clients; ++i) {
+      cycles.emplace_back(i, clients, names);
+    }
+    return cycles;
+  }
+
+  void select_next(LockClient& client, NameCycle& cycle) const {
+    if (names > 0) {
+      client.rename(cycle.next());
+    }
+  }
 };
 
 void say(const char* key, double value) { std::printf("%s %.6g\n", key, value); }
@@ -146,7 +162,9 @@ class Crowd {
 };
 
 void cycles(const Order& order) {
-  Crowd(order, false).run([&](LockClient& client, std::size_t) {
+  std::vector<NameCycle> names = order.names_of(order.number);
+  Crowd(order, false).run([&](LockClient& client, std::size_t number) {
+    order.select_next(client, names[number]);
     client.acquire();
     client.release();
   });
@@ -163,14 +181,14 @@ void cycles_with_new_names(const Order& order) {
 }
 
 void cycles_in_one_program(const Order& order) {
-  ManyAtOnce clients(order.number);
-  while (clients.cycles() < 2 * order.number) {
+  const auto clients = order.peer.call_async(order.servers, order.names_of(order.number));
+  while (clients->cycles() < 2 * order.number) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
-  const std::size_t before = clients.cycles();
+  const std::size_t before = clients->cycles();
   const Cpu cpu(order);
   std::this_thread::sleep_for(order.length);
-  cpu.say_for(clients.cycles() - before);
+  cpu.say_for(clients->cycles() - before);
 }
 
 // In memory that all the programs share.
@@ -196,7 +214,9 @@ T& shared_with_children() {
   client->acquire();
   client->release();
   ++progress.ready;
+  NameCycle names(number, order.number, order.names);
   while (!progress.over) {
+    order.select_next(*client, names);
     client->acquire();
     client->release();
     ++progress.cycles;
@@ -276,12 +296,14 @@ void calls(const Order& order) {
       times[call].push_back(Seconds(Clock::now() - began).count() * 1e3);
     }
   };
+  NameCycle names(0, 1, order.names);
   constexpr int kWarming = 20;
   const auto end = Clock::now() + order.length;
   for (int i = 0; i < kWarming || Clock::now() < end; ++i) {
     if (i == kWarming) {
       times.clear();
     }
+    order.select_next(*client, names);
     timed("acquire", [&] { return client->acquire(), true; });
     timed("renew", [&] { return client->renew(); });
     timed("release", [&] { return client->release(), true; });
@@ -293,7 +315,9 @@ void calls(const Order& order) {
 
 void repeat(const Order& order) {
   const auto client = order.peer.connect({.servers = order.servers, .lock = numbered_lock(0)});
+  NameCycle names(0, 1, order.names);
   for (std::size_t i = 0; i < order.number; ++i) {
+    order.select_next(*client, names);
     client->acquire();
     client->release();
   }
@@ -490,6 +514,7 @@ std::vector<Peer> peers() {
 #endif
 #ifdef DEXLOCK_BENCH_REDIS
       redlock_peer(),
+      shared_redlock_peer(),
 #endif
 #ifdef DEXLOCK_BENCH_ETCD
       etcd_peer(),
@@ -512,7 +537,12 @@ std::vector<std::string> split(const std::string& text) {
   return parts;
 }
 
-int measure(const std::vector<std::string>& words) {
+int measure(std::vector<std::string> words) {
+  std::size_t names = 0;
+  if (words.size() > 2 && words[0] == "--names") {
+    names = std::stoul(words[1]);
+    words.erase(words.begin(), words.begin() + 2);
+  }
   const std::map<std::string, std::function<void(const Order&)>> figures{
       {"cycles", cycles},
       {"names", cycles_with_new_names},
@@ -543,7 +573,8 @@ int measure(const std::vector<std::string>& words) {
   const auto peer = words.empty() ? known.end() : std::ranges::find(known, words[0], &Peer::name);
   if (words.size() < 5 || words.size() > 7 || peer == known.end() || !figures.contains(words[1])) {
     std::fputs(
-        "usage: peers_bench list | SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]\n",
+        "usage: peers_bench list | [--names N] SERVICE FIGURE SERVERS PIDS SECONDS "
+        "[NUMBER [PROGRAMS]]\n",
         stderr);
     return 64;
   }
@@ -558,7 +589,8 @@ int measure(const std::vector<std::string>& words) {
                     .pids = pids,
                     .length = Seconds(std::stod(words[4])),
                     .number = words.size() > 5 ? std::stoul(words[5]) : 0,
-                    .programs = words.size() > 6 ? std::stoul(words[6]) : 1};
+                    .programs = words.size() > 6 ? std::stoul(words[6]) : 1,
+                    .names = names};
   figures.at(words[1])(order);
   std::fflush(stdout);
   return 0;

@@ -85,6 +85,7 @@ class Service:
 
     name: str
     title: str
+    names = 0  # The clients take this many locks in turn. With 0, each client has one lock.
 
     def __init__(self, bench, scratch):
         self.bench = bench
@@ -160,7 +161,8 @@ class Service:
         return dict(os.environ)
 
     def words(self, figure, seconds, *number, client=None):
-        return [self.bench, client or self.name, figure,
+        names = ["--names", str(self.names)] if self.names else []
+        return [self.bench, *names, client or self.name, figure,
                 ",".join("127.0.0.1:%d" % p for p in self.ports), ",".join(map(str, self.pids())),
                 str(seconds), *map(str, number)]
 
@@ -172,6 +174,13 @@ class Service:
         if done.returncode != 0:
             raise NotMeasured(done.stderr.strip()[-200:] or "status %d" % done.returncode)
         return {key: float(value) for key, value in map(str.split, done.stdout.splitlines())}
+
+    def use_names(self, names: int) -> None:
+        """Takes each name at least once, so that no measurement pays for creating a lock."""
+        self.names = names
+        seconds = 1.0
+        while self.measure("program", seconds, 50)["per_second"] * seconds < 1.5 * names:
+            seconds *= 2
 
     def begin(self, figure: str, *number: int) -> subprocess.Popen:
         """A client that has its first lock, and goes on until its standard input ends."""
@@ -222,18 +231,30 @@ class DexLock(Service):
         for number, port in enumerate(self.ports):
             self.start_server(number, port)
 
+    def restart(self, *launcher: str) -> None:
+        """Stops all servers cleanly, and starts them again with the given launcher."""
+        for process in self.processes:
+            process.terminate()
+        for process in self.processes:
+            process.wait(START_LIMIT)
+        self.processes = []
+        for number, port in enumerate(self.ports):
+            self.start_server(number, port, *launcher)
+        self.await_ready()
+
     def requests(self) -> int:
         pages = [urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
             "http://127.0.0.1:%d/metrics" % port).read().decode() for port in self.metrics_ports]
         return sum(int(line.split()[-1]) for page in pages for line in page.splitlines()
                    if line.startswith("dexlock_requests_total"))
 
-    def start_server(self, number: int, port: int) -> None:
+    def start_server(self, number: int, port: int, *launcher: str) -> None:
         home = self.directory / str(number)
         path = os.path.dirname(os.path.abspath(self.bench)) + os.pathsep + os.environ["PATH"]
         if number == len(self.metrics_ports):  # This server replaces another one.
             self.metrics_ports += [other for other in free_ports(2) if other != port][:1]
-        self.spawn(number, [FIXTURES / "native", "run", home / "store", "-q", "--listen", "tcp://127.0.0.1:%d" % port,
+        self.spawn(number, [*launcher, FIXTURES / "native", "run", home / "store", "-q",
+                            "--listen", "tcp://127.0.0.1:%d" % port,
                             "--metrics", "127.0.0.1:%d" % self.metrics_ports[number]],
                    env=dict(os.environ, PATH=path))
 

@@ -1,13 +1,15 @@
-#include "bench/peer/dex_lock.hpp"
-
+// dex-lock as a program uses it: the public library, with the configuration of the environment.
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <semaphore>
 #include <stdexcept>
 #include <utility>
 
+#include "bench/peer/lock_client.hpp"
+#include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
 
 namespace dexlock::bench {
@@ -81,48 +83,59 @@ void hold_many(std::size_t locks) {
   }
 }
 
+class AsyncLeases final : public AsyncCallers {
+ public:
+  explicit AsyncLeases(std::vector<NameCycle> names)
+      : client_(checked(Client::connect())), names_(std::move(names)), running_(names_.size()) {
+    for (NameCycle& caller : names_) {
+      begin(caller);
+    }
+  }
+  ~AsyncLeases() override {
+    over_ = true;
+    for (std::size_t left = running_; left > 0; left = running_) {
+      running_.wait(left);
+    }
+  }
+
+  [[nodiscard]] std::size_t cycles() const override { return cycles_; }
+
+ private:
+  void begin(NameCycle& caller) {
+    if (over_) {
+      --running_;
+      running_.notify_all();
+      return;
+    }
+    Lease::async_acquire({.name = caller.next()}, kAtOnce,
+                         [this, &caller](Result<std::unique_ptr<Lease>> lease) {
+                           check_in_background(lease);
+                           Lease::async_release(std::move(*lease), kReleaseLimit, kAtOnce,
+                                                [this, &caller](const Result<void>& released) {
+                                                  check_in_background(released);
+                                                  ++cycles_;
+                                                  begin(caller);
+                                                });
+                         });
+  }
+
+  Client client_;  // It stays connected while no lock is under way.
+  std::vector<NameCycle> names_;
+  std::atomic<std::size_t> cycles_ = 0;
+  std::atomic<std::size_t> running_;
+  std::atomic<bool> over_ = false;
+};
+
 }  // namespace
-
-ManyAtOnce::ManyAtOnce(std::size_t clients)
-    : client_(checked(Client::connect())), running_(clients) {
-  for (std::size_t i = 0; i < clients; ++i) {
-    begin(i);
-  }
-}
-
-ManyAtOnce::~ManyAtOnce() {
-  over_ = true;
-  for (std::size_t left = running_; left > 0; left = running_) {
-    running_.wait(left);
-  }
-}
-
-void ManyAtOnce::begin(std::size_t client) {
-  if (over_) {
-    end();
-    return;
-  }
-  Lease::async_acquire({.name = numbered_lock(client)}, kAtOnce,
-                       [this, client](Result<std::unique_ptr<Lease>> lease) {
-                         check_in_background(lease);
-                         Lease::async_release(std::move(*lease), kReleaseLimit, kAtOnce,
-                                              [this, client](const Result<void>& released) {
-                                                check_in_background(released);
-                                                ++cycles_;
-                                                begin(client);
-                                              });
-                       });
-}
-
-void ManyAtOnce::end() {
-  --running_;
-  running_.notify_all();
-}
 
 Peer dex_lock_peer() {
   return {.name = "dex-lock",
           .connect = [](const ClientSetup& setup) { return std::make_unique<OneLease>(setup); },
-          .hold = [](const auto&, std::size_t locks) { hold_many(locks); }};
+          .hold = [](const auto&, std::size_t locks) { hold_many(locks); },
+          .call_async =
+              [](const auto&, std::vector<NameCycle> names) {
+                return std::make_unique<AsyncLeases>(std::move(names));
+              }};
 }
 
 }  // namespace dexlock::bench

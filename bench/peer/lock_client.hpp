@@ -40,11 +40,38 @@ class LockClient {
   }
 };
 
+// The names that one of several clients takes in turn. No two clients get the same one.
+class NameCycle {
+ public:
+  NameCycle(std::size_t client, std::size_t clients, std::size_t names)
+      : first_(client), step_(clients), end_(names), next_(client) {}
+
+  std::string next();
+
+ private:
+  std::size_t first_;
+  std::size_t step_;
+  std::size_t end_;
+  std::size_t next_;
+};
+
+// One program whose callers acquire and release their locks repeatedly, without a thread for each.
+// The destructor returns when no call is under way.
+class AsyncCallers {
+ public:
+  virtual ~AsyncCallers() = default;
+  [[nodiscard]] virtual std::size_t cycles() const = 0;
+};
+
 struct Peer {
   std::string name;
   std::function<std::unique_ptr<LockClient>(const ClientSetup&)> connect;
   // Leaves so many locks held, as fast as it can.
   std::function<void(const std::vector<std::string>& servers, std::size_t locks)> hold;
+  // Starts one caller for each cycle of names.
+  std::function<std::unique_ptr<AsyncCallers>(const std::vector<std::string>& servers,
+                                              std::vector<NameCycle> names)>
+      call_async;
 };
 
 // The name of one of many locks: 16 bytes. What stays held has names of its own.
@@ -55,9 +82,16 @@ inline std::string numbered_lock(std::size_t number, const char* kind = "used/")
 }
 inline std::string held_lock(std::size_t number) { return numbered_lock(number, "held/"); }
 
+inline std::string NameCycle::next() {
+  const std::size_t number = next_;
+  next_ = next_ + step_ < end_ ? next_ + step_ : first_;
+  return numbered_lock(number);
+}
+
 Peer dex_lock_peer();
 Peer messages_peer();  // no lock: see messages.hpp
 Peer redlock_peer();
+Peer shared_redlock_peer();  // All clients of a process share one connection to each server.
 Peer etcd_peer();
 Peer zookeeper_peer();
 Peer advisory_peer();
