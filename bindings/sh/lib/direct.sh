@@ -18,7 +18,7 @@
 login_limit=60 refusal_pause=10
 
 load_direct_config() {
-  gateways='direct ' gateway_count=1 is_direct=1 scope="direct $scope"
+  gateways='direct ' gateway_count=1 is_direct=1 randomness='' round=0 scope="direct $scope"
   no_way='from the lock servers' helper='majority of the lock servers' helpers=servers
   text=$remote_path && split_words "$conf/remote_path"
   case $words in *"$newline"?*) fail 78 "$conf/remote_path must have one path; put it in quotes if it has spaces" ;; esac
@@ -77,19 +77,32 @@ split_server() {
   while [ "$entry" != "${entry#*/}" ]; do entry=${entry%%/*},${entry#*/}; done
 }
 
-# for_each_server COMMAND... also sets $index, and reads the server's latest handshake and view.
-for_each_server() {
+# for_each_entry COMMAND... also sets $index, and $outcome_file for this round.
+for_each_entry() {
   unvisited=$servers index=0
   while [ -n "$unvisited" ]; do
     server=${unvisited%%"$newline"*} unvisited=${unvisited#*"$newline"} index=$((index + 1))
+    outcome_file=$scratch/$randomness.$round.$index
     split_server
-    store=- proposed=- active=- outcome=''
-    [ ! -f "$cache/server.$entry" ] || read -r store proposed active <"$cache/server.$entry"
-    [ ! -s "$scratch/$randomness.$round.$index" ] || read -r outcome store proposed active <"$scratch/$randomness.$round.$index"
-    read_view
     "$@"
   done
 }
+
+# A shell reads a file with one system call for each byte, so each loop reads only the files that it needs.
+read_outcome() {
+  store=- proposed=- active=- outcome=''
+  [ ! -s "$outcome_file" ] || read -r outcome store proposed active <"$outcome_file"
+}
+
+with_hints() {
+  read_outcome
+  [ -n "$outcome" ] || [ ! -f "$cache/server.$entry" ] || read -r store proposed active <"$cache/server.$entry"
+  read_view
+  "$@"
+}
+
+# for_each_server COMMAND... also reads the server's outcome, its latest handshake and its view.
+for_each_server() { for_each_entry with_hints "$@"; }
 
 # note FILE TEXT replaces a file that other processes may be reading.
 note() { printf '%s\n' "$2" >"$cache/new.$connection" && mv -f -- "$cache/new.$connection" "$1"; }
@@ -155,8 +168,7 @@ observe() {
   # A crash of the holder may end its timer too, so the stamp w0 tells the next owner on this host to start another.
   case $stamp:${2#*:} in w*:"$attempt":*) stamp=w0 ;; esac
   note "$cache/view.$store.$key" "$1 $stamp $2$newline$clock" || return
-  read_view
-  case $stamp:$its_attempt in w*:[!-]*) waits=$pointer ;; esac
+  case $stamp:${2#*:} in w*:[!-]*) read_view && waits=$pointer ;; esac
 }
 
 # A step of the clock cannot shorten sleep. This ends early once the pointer has changed.
@@ -194,7 +206,7 @@ choose_request() {
       ! is_own || larger "$seconds" "$its_seconds"
       [ -z "$pointer" ] || { [ "$its_token" -gt "$token" ] && ! may_rejoin; } || written=$token:$attempt:$number:$who:$previous
       ;;
-    undo) ! is_own || written=$its_token:-:0:$its_previous:- ;;
+    undo) ! is_own || written=$its_token:-:0:${latest_who:-$its_previous}:- ;;
     release) ! is_own || written=$its_token:-:0:$its_who:- ;;
     probe) case $writable in *" $store "*) ;; *) pointer=${pointer:--} written=0:-:0:-:- ;; esac ;;
   esac
@@ -209,7 +221,7 @@ choose_request() {
 
 # Sets $outcome to written, read, connected or failed, and in the last case also $code and $text.
 read_answer() {
-  outcome=failed code=1 text='' used_socket=''
+  outcome=failed code=1 text='' used_socket='' is_offered=''
   while read -r line; do
     # shellcheck disable=SC2086
     set -- $line '' '' '' '' '' '' '' '' ''
@@ -242,7 +254,7 @@ read_answer() {
         return
         ;;
       dex-lock-socket:*) used_socket=${used_socket:-$2} ;;
-      dex-lock-short:*) note_short_offer ;;
+      dex-lock-short:*) is_offered=1 ;;
       dex-lock-ended:*) return ;;
       dex-lock-locate:* | 0:ok:* | :::) ;;
       *) text=${line%"$return_byte"} && case $line in *'Permission denied ('* | *'Host key verification failed'* | *'No auth methods'*)
@@ -284,12 +296,13 @@ send_request() {
 record_answer() {
   waits=''
   read_answer
-  case $outcome in read | written) keep_login "$address" ;; esac
+  note_offer
+  case $outcome in read | written) keep_login "$address"; echo "$used_socket" >"$scratch/$calls.login.$index" ;; esac
   [ "$outcome" != failed ] || { read_clock && note "$cache/error.$entry" "$code $now ${text:-the connection ended without a reply}"; }
   [ "$outcome" = failed ] || [ ! -f "$cache/error.$entry" ] || rm -f -- "$cache/error.$entry"
   # If a round has asked this server twice, the first line counts. The first request may succeed after the second has failed.
   [ "$is_repeat:$outcome" != 1:failed ] || return 0
-  echo "$outcome $store $proposed $active" >>"$scratch/$randomness.$round.$index"
+  echo "$outcome $store $proposed $active" >>"$outcome_file"
   unmark_slow
   read -r timer <"$scratch/$calls.tick" && kill -9 "$timer"
   [ -z "$waits" ] || wait_until_ripe
@@ -331,6 +344,7 @@ start_requests() {
 
 # Two entries in the list may lead to one store, which then counts once.
 count_outcome() {
+  read_outcome
   [ -z "$outcome" ] || answers=$((answers + 1))
   case $outcome:$started in :*" $index "*)
     pending=$((pending + 1))
@@ -340,6 +354,11 @@ count_outcome() {
   case $answered in *" $store "*) duplicate=$server && return ;; esac
   answered="$answered $store " connected=$((connected + 1))
   [ "$outcome" != connected ] || return 0
+  read_view
+  count_vote
+}
+
+count_vote() {
   voters=$((voters + 1))
   [ "$outcome" != written ] || writes=$((writes + 1))
   ! is_available || available=$((available + 1))
@@ -354,15 +373,14 @@ count_outcome() {
   larger "$top" "$its_token" && top=$number
 }
 
-count_outcomes() {
-  pending=0 expected=0 answers=0 connected=0 voters=0 writes=0 available=0 own=0 newer=0 answered='' attempts='' top=0
+reset_votes() {
+  voters=0 writes=0 available=0 own=0 newer=0 attempts='' top=0
   best_rank=0 best_token=0 best_who=- best_previous=- best_attempt=- best_pointer=-
-  for_each_server count_outcome
 }
 
 mark_slow() {
-  case $outcome:$started in :*" $index "*) is_marked || echo "$asked_at" >"$cache/slow.$entry" ;; *) return ;; esac
-  [ ! -s "$scratch/$randomness.$round.$index" ] || unmark_slow
+  case $started in *" $index "*) [ -s "$outcome_file" ] || is_marked || echo "$asked_at" >"$cache/slow.$entry" ;; *) return ;; esac
+  [ ! -s "$outcome_file" ] || unmark_slow
 }
 
 has_majority() {
@@ -372,7 +390,8 @@ has_majority() {
 
 # is_round_over ACTION. Unless a majority confirms a lease, the other servers get one more second, but only once in a call.
 is_round_over() {
-  count_outcomes
+  pending=0 expected=0 answers=0 connected=0 answered=''
+  reset_votes && for_each_entry count_outcome
   if has_majority "$1"; then
     case $awaits_all:$1:$expected in 1:*) ;; *:claim:* | *:renew:* | *:0) grace=over ;; *) grace=${grace:-begun} ;; esac
   elif [ -z "$has_failed$awaits_all" ] && has_majority connect; then
@@ -381,14 +400,14 @@ is_round_over() {
   [ "$pending" -eq 0 ] || [ "$grace" = over ] || [ "$now" -ge "$deadline" ]
 }
 
-count_answer() { [ -z "$outcome" ] || number=$((number + 1)); }
+count_answer() { [ ! -s "$outcome_file" ] || number=$((number + 1)); }
 
 # await_answer COUNT returns once more servers than that have answered, or else after a second, which it adds to $ticks.
 await_answer() {
   sleep 1 &
   tick=$!
   echo "$tick" >"$scratch/$calls.tick"
-  number=0 && for_each_server count_answer
+  number=0 && for_each_entry count_answer
   [ "$number" -eq "$1" ] || kill -9 "$tick"
   if wait "$tick"; then ticks=$((ticks + 1)) grace=${grace:+over} && advance_clock; fi
   printf '' >"$scratch/$calls.tick"
@@ -419,7 +438,7 @@ widen_round() {
 ask_all() {
   [ "$round" -eq 0 ] || { read_clock && [ "$now" -lt "$deadline" ]; } || return 1
   round=$((round + 1)) started='' slow=0 grace='' ticks=0 asked_at=$now
-  for_each_server count_slow
+  for_each_entry count_slow
   [ $((count - slow)) -ge "$majority" ] || needs_all=1
   [ "$slow" -eq 0 ] || [ -z "$needs_all" ] || reconnect
   start_requests "$1" unasked
@@ -428,7 +447,7 @@ ask_all() {
     await_answer "$answers"
     [ "$ticks" -lt $((login_limit - 2)) ] || deadline=$now
   done
-  [ "$pending" -eq 0 ] || for_each_server mark_slow
+  [ "$pending" -eq 0 ] || for_each_entry mark_slow
   # The owner's logins are now those that have answered. If new ones have failed, the old ones get another try.
   if has_majority read || ! has_majority connect; then needs_login=''; fi
   ! has_majority "$1" || return 0
@@ -441,6 +460,7 @@ ask_all() {
 # Adds a line to $problems unless the server has taken part, and counts it in $mistakes if it needs a correction.
 explain_server() {
   code=1 text='no answer yet'
+  read_outcome
   case $outcome:$started in
     written:* | read:*) return ;;
     connected:*)
@@ -454,7 +474,7 @@ explain_server() {
   problems="$problems${newline}dex-lock: $server: $text"
 }
 
-explain_servers() { problems='' permanent='' mistakes=0 && for_each_server explain_server; }
+explain_servers() { problems='' permanent='' mistakes=0 && for_each_entry explain_server; }
 
 # give_up TEXT [STATUS]. Without a status, it is 1 unless too many servers need a correction.
 give_up() {
@@ -592,10 +612,29 @@ pause() {
   sleep "$(($1 / 1000)).${number#1}" 2>/dev/null || sleep $((($1 + 999) / 1000))
 }
 
+count_if_free() { case $its_attempt:$pointer in -:?*) read_error || is_slow || count_vote ;; esac; }
+count_if_foreign() { [ -z "$pointer" ] || is_own || count_vote; }
+
+# A lock that this host has last seen free on a working majority is claimed without a read. A server whose pointer has changed
+# replies with its value, so this succeeds if the replies can take the place of that read.
+claim_if_seen_free() {
+  reset_votes && for_each_server count_if_free
+  [ "$voters" -ge "$majority" ] && [ "$delay" -eq 0 ] && [ "$top" -lt 1999999999 ] || return 1
+  token=$((top + 1)) previous=$best_who
+  ! ask_all claim || reply held
+  [ "$voters" -lt "$majority" ] || has_failed=''
+  [ "$own" -gt 0 ] || { [ "$voters" -ge "$majority" ]; return; }
+  # The claim has named an outdated holder as the previous one, which the free value must not repeat.
+  reset_votes && for_each_server count_if_foreign && latest_who=$best_who
+  ask_all undo
+  latest_who=''
+  return 1
+}
+
 # Contenders that have split the servers between them back off for a random time, so that one of them wins the next try.
 acquire_directly() {
   for try in 1 2 3; do
-    read_servers
+    { [ "$try" -eq 1 ] && claim_if_seen_free; } || read_servers
     if [ "$available" -ge "$majority" ] && [ "$delay" -gt 0 ]; then pause "$delay" && delay=0 && read_servers; fi
     [ "$available" -ge "$majority" ] || break
     [ "$top" -lt 1999999999 ] || give_up "the lock $name has used up its tokens; use another name" 78
@@ -645,9 +684,14 @@ renew_directly() {
   no_majority
 }
 
+note_declined() { [ "$outcome" != connected ] || note_own; }
+
+# A server that has declined the short program gets a second request, even if a majority is free.
 release_directly() {
   for try in 1 2 3; do
-    ! ask_all release || [ "$own" -gt 0 ] || reply 'done'
+    ask_all release || continue
+    [ "$try" -gt 1 ] || for_each_server note_declined
+    [ "$own" -gt 0 ] || reply 'done'
   done
   no_majority
 }
@@ -698,7 +742,7 @@ serve_call() {
   deadline=$((sent + limit + number)) round=0 batch=0 unreadable='' members='' has_failed='' needs_all='' awaits_all=''
   smaller $((limit / 2)) 7
   if [ -n "$is_shared" ]; then larger "$number" 1; else larger "$number" 3; fi
-  repeat_after=$number previous=- duplicate='' cache=${prefix}direct
+  repeat_after=$number previous=- latest_who='' duplicate='' cache=${prefix}direct
   identify_clock
   case $call:$attempt in acquire:- | restart:-) false ;; *) draw_randomness ;; esac ||
     refuse 78 'cannot draw a random ID; the direct mode needs /dev/urandom, and an od or hexdump that works'
@@ -737,13 +781,8 @@ run_ssh() {
   [ ! -f "$scratch/bypass" ] || bypass=1
 }
 
-leave_logins() {
-  unvisited=$servers index=0
-  while [ -n "$unvisited" ]; do
-    server=${unvisited%%"$newline"*} unvisited=${unvisited#*"$newline"} index=$((index + 1))
-    split_server && retire_login "$address"
-  done
-}
+leave_logins() { for_each_entry leave_login; }
+leave_login() { retire_login "$address"; }
 
 explain_failure() {
   may_have_acted=''

@@ -1,16 +1,16 @@
 # Assembles what the direct mode sends to a server, from the sources of the full client's store program.
 #
-# Most requests get the whole program. A renewal gets only renewal.sh and the functions that it calls, if the server has offered
-# that in its latest reply to a write. $cache/short.ID.KEY is not empty then. Each renewal uses the offer up, so a server
-# that declines or fails gets the whole program next, which can test new tools and explain a problem.
+# A read or write gets only short.sh and the functions that it calls, if the server has offered that in its latest reply.
+# $cache/short.ID is not empty then. A server that declines or fails gets the whole program next, which can test new tools and
+# explain a problem.
 
 # shellcheck shell=sh disable=SC2016,SC2034,SC2154  # direct.sh shares these variables.
 whole_login='exec env LC_ALL=C /bin/sh -c '\''echo; read -r n; p=; while test $n -gt 0; do d=$(dd bs=$n count=1 2>/dev/null; echo .); case $d in .) exit 1;; esac; d=${d%.}; p=$p$d; n=$((n-${#d})); done; eval "$p"'\'
 # No request follows a short program, so the shell can read it without dd.
-short_login="exec env LC_ALL=C /bin/sh -c 'read -r n; exec /bin/sh'"
-renewal_functions='find_program has find_tools read_line flush read_proposed fault full sync_moved sync_shared is_word is_pointer
-  look clean swap write_content update find_plain_store open_plain_store serve_renewal'
-store_program='' renewal_program='' lesson_verb='' lesson=''
+short_login="exec /bin/sh -c 'read -r n; LC_ALL=C; export LC_ALL; exec /bin/sh'"
+short_functions='find_program has find_tools read_line flush read_proposed fault full sync_moved sync_shared is_word is_pointer
+  look clean swap write_content update find_plain_store open_plain_store may_write serve_short'
+store_program='' short_program='' lesson_verb='' lesson=''
 
 refuse_source() { refuse 78 "cannot read $1; check that the sed command works, and unpack the whole archive of the shell client"; }
 
@@ -31,14 +31,14 @@ read_sources_as_line() {
 }
 
 # A function is its first line and the indented lines after it. The spaces around operators are left out.
-read_renewal_program() {
+read_short_program() {
   selection='s/; /;/g;s/ || /||/g;s/ && /\&\&/g;G'
-  for word in $renewal_functions; do selection="$selection$newline/\\n$word()/P"; done
-  read_sources "$selection" "$store_sources/tools.sh" "$store_sources/store.sh" "$store_sources/create.sh" "$library/renewal.sh"
-  for word in $renewal_functions; do
+  for word in $short_functions; do selection="$selection$newline/\\n$word()/P"; done
+  read_sources "$selection" "$store_sources/tools.sh" "$store_sources/store.sh" "$store_sources/create.sh" "$library/short.sh"
+  for word in $short_functions; do
     case $newline$text in *"$newline$word()"*) ;; *) refuse_source "the function $word in $store_sources" ;; esac
   done
-  renewal_program=$text
+  short_program=$text
 }
 
 read_store_program() {
@@ -50,28 +50,36 @@ read_store_program() {
 read_lesson() {
   lesson_verb=${request%% *} text=:
   case $lesson_verb in
-    C) read_sources_as_line "$store_sources/create.sh" "$library/renewal.sh" && text="$text offer_renewal" ;;
+    C) read_sources_as_line "$store_sources/create.sh" "$library/short.sh" && text="$text offer_short" ;;
     [AF]) read_sources_as_line "$store_sources/group.sh" ;;
-    # init-lock does not write to the lock, because that would restart every waiter's observation.
-    G) [ "$call" != probe ] ||
-      text='one=$dir/${active-}/'$key'; test ! -d "$one" || test -w "$one" || { echo "1 ! write Permission denied"; exit; }' ;;
+    # A read does not test new tools, so the short program would decline the write that follows.
+    G) read_sources_as_line "$library/short.sh" && text="$text"' test "$trusted" = 0 || offer_short'
+      # init-lock does not write to the lock, because that would restart every waiter's observation.
+      [ "$call" != probe ] ||
+        text=$text'; one=$dir/${active-}/'$key'; test ! -d "$one" || test -w "$one" || { echo "1 ! write Permission denied"; exit; }' ;;
   esac
   lesson=$text
 }
 
-note_short_offer() { echo >"$cache/short.$store.$key"; }
+note_offer() {
+  case $outcome:$is_offered in
+    read:1 | written:1) [ -s "$cache/short.$store" ] || echo >"$cache/short.$store" ;;
+    *) [ ! -s "$cache/short.$store" ] || printf '' >"$cache/short.$store" ;;
+  esac
+}
 
-# The request becomes part of the short program, so its fields must be plain words. Only the whole program creates a lock.
+# The request becomes part of the short program, so its fields must be plain words. Only the whole program creates a lock,
+# sends a handshake, and makes all the checks that init-lock reports.
 takes_short_offer() {
-  case $1:$request in *[!A-Za-z0-9._@+%:\ -]*) return 1 ;; renew:C*) ;; *) return 1 ;; esac
-  [ "$pointer" != - ] && [ -s "$cache/short.$store.$key" ] && true >"$cache/short.$store.$key"
+  case $program:$1:$request in *[!A-Za-z0-9._@+%:\ -]* | init-lock:* | "$program":connect:*) return 1 ;; esac
+  case $request in "C $active $key - "*) false ;; [CG]*) [ -s "$cache/short.$store" ] ;; *) false ;; esac
 }
 
 # prepare_input ACTION sets $login, and reads the sources that $request needs.
 prepare_input() {
   if takes_short_offer "$1"; then
     login=$short_login
-    [ -n "$renewal_program" ] || read_renewal_program
+    [ -n "$short_program" ] || read_short_program
   else
     login=$whole_login
     [ -n "$store_program" ] || read_store_program
@@ -84,7 +92,7 @@ prepare_input() {
 print_input() {
   payload="given='$root' start=\$PWD"
   if [ "$login" = "$short_login" ]; then
-    payload="{ $payload IFS=' ' newline='$newline'; set -fu$newline$renewal_program${newline}serve_renewal $request 2>/dev/null; exit; }$newline"
+    payload="{ $payload IFS=' ' newline='$newline'; set -fu$newline$short_program${newline}serve_short $request 2>/dev/null; exit; }$newline"
     printf '%s\n%s' "${#payload}" "$payload"
   else
     # A call that may not form a group creates no store.

@@ -313,6 +313,34 @@ skip_an_hour_after() {
   run -1 get a
 }
 
+is_seen_free_on_all_servers() {
+  get a && on a release-lock x && [ "$(cat host.a/*/*/view.*.x | grep -c :-:0:)" = 3 ]
+}
+
+# The host a claims without a read, and only s3 still has the pointer that it names.
+@test "a claim from outdated views is undone, and does not keep the holder from any server" {
+  eventually is_seen_free_on_all_servers
+  touch s3/down
+  token=$(get b)
+  rm s3/down
+  run -1 get a
+  eventually has_holders 2
+  # The free value has the holder's token, so it must name that holder too.
+  [ "$(cut -d: -f1,4 s[13]/.dex-lock/*.e1/x/c.* | sort -u | wc -l)" = 1 ]
+  touch s1/down
+  [ "$(get b)" = "$token" ]
+}
+
+@test "a host that lacks a majority frees its claim, and then only reads" {
+  eventually is_seen_free_on_all_servers
+  touch s1/down s2/down
+  run -1 get a
+  eventually has_holders 0
+  before=$(echo s3/.dex-lock/*.e1/x/p.*)
+  run -1 get a
+  [ -e "$before" ]
+}
+
 @test "a first use that cannot activate the group does not report lost locks" {
   fail_proposal s1
   sed -i "s/^1 F /1 A /; s/\*' s1 '\*/*/; s/exit 255/echo '1 ! gone' \&\& exit/" failing

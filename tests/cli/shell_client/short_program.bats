@@ -1,4 +1,4 @@
-# The short program that the direct mode sends for a renewal. The one server is a local process, whose input is recorded.
+# The short program that the direct mode sends for reads and writes. The one server is a local process, whose input is recorded.
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/missing.bash
@@ -18,6 +18,7 @@ setup() {
 place=${0%/*} command=${!#}
 cat >"$place/input"
 printf %s "$command" >"$place/command"
+sed -n 's/^serve_short \(.\).*/short-\1/p; s/^1 \(.\).*/whole-\1/p' "$place/input" >>"$place/requests"
 export HOME=$place/s1 PATH=$place/tools:/usr/bin:/bin
 cd && [ ! -e "$place/profile" ] || . "$place/profile"
 # The reply waits until the server has finished its cleanup.
@@ -33,6 +34,21 @@ teardown() {
 
 get() {
   sh "$CLIENT/get-lock" x 600 0 20 3>&- 4>&-
+}
+
+release() {
+  sh "$CLIENT/release-lock" x 600 3>&- 4>&-
+}
+
+elsewhere() {
+  DEXLOCK_STATE=$PLACE/other "$@"
+}
+
+# has_sent REQUEST... checks the requests since the latest check.
+has_sent() {
+  xargs <requests | tee sent
+  rm requests
+  [ "$(<sent)" = "$*" ]
 }
 
 pointer() {
@@ -51,7 +67,7 @@ renews_briefly() {
 save_renewal() {
   local now
   now=$(pointer)
-  awk -v now="${now##*/p.}" '$1 == "serve_renewal" { $5 = now } 1' input >renewal
+  awk -v now="${now##*/p.}" '$1 == "serve_short" { $5 = now } 1' input >renewal
 }
 
 deliver() {
@@ -73,6 +89,55 @@ wrap() {
   renews_briefly
   [[ $(xargs <calls) == 'sync uptime ls -Lcin sync c.1-'????????????????????????' mv -f sync x rm -rf' ]]
   [ "$(find s1 | wc -l)" -eq "$files" ]
+}
+
+@test "a cycle takes two short requests, and a third if another host has used the lock" {
+  elsewhere get
+  elsewhere release
+  get
+  rm requests
+  release
+  get
+  has_sent short-C short-C
+  for _ in 1 2; do
+    run -1 elsewhere get
+    [ -z "$output" ]
+  done
+  has_sent short-C short-G
+  release
+  elsewhere get
+  elsewhere release
+  has_sent short-C short-G short-C short-C
+  [ "$(sh "$CLIENT/get-lock" --print-token x 600 0 20 3>&- 4>&-)" = 5 ]
+  has_sent short-C short-C
+  sh "$CLIENT/get-lock" new 600 0 20 3>&- 4>&-
+  has_sent short-G whole-C
+}
+
+@test "a reboot of the server costs a waiter no request, and new tools cost a release only one" {
+  elsewhere get
+  run -1 get
+  elsewhere release
+  sed -i -E 's/^(\S+ \S+) \S+/\1 earlier-boot/' "$STORE/tools"
+  rm requests
+  get
+  has_sent short-G whole-C
+  wrap mv :
+  release
+  has_sent short-C whole-C
+}
+
+@test "a short read reports damage, and init-lock gets the whole program" {
+  elsewhere get
+  run -1 get
+  rm requests
+  sh "$CLIENT/init-lock" x 3>&- 4>&-
+  run -1 grep short requests
+  rm requests
+  truncate -s 9 "$STORE"/*.e1/x/c.*
+  run -1 get
+  [[ $output == *'corrupt no whole content'* ]]
+  has_sent short-G whole-G whole-G
 }
 
 @test "a short renewal is not confirmed if it is repeated or cut off, or if a sync fails" {
@@ -154,12 +219,18 @@ wrap() {
   [ "$(wc -l <logins)" -eq 2 ]
 }
 
-@test "each shell serves a short renewal" {
+@test "each shell serves the short program" {
   local shell
+  get
   for shell in "${SHELLS[@]}"; do
     command -v "${shell%% *}" >/dev/null || skip_missing "$shell is not installed"
     echo "command=\${command//\/bin\/sh/$shell}" | tee profile
-    get
+    run -1 elsewhere get
+    rm requests
+    run -1 elsewhere get
     renews_briefly
+    release
+    get
+    has_sent short-G short-C short-C short-C
   done
 }
