@@ -37,8 +37,9 @@ class Original:
         self._call("dex-init", *TIMES[:2])
 
     def _call(self, command: str, *words: str) -> bool:
-        return subprocess.run([self.place / command, self.lock, *words], env={"PATH": os.defpath, "HOME": str(self.place)},
-                              stdout=subprocess.DEVNULL).returncode == 0
+        done = subprocess.run([self.place / command, self.lock, *words], stdout=subprocess.DEVNULL,
+                              env={"PATH": os.defpath, "HOME": str(self.place)})
+        return done.returncode == 0
 
     def acquire(self) -> None:
         """The first call wins the votes but fails, and the second confirms the lock."""
