@@ -229,7 +229,8 @@ Change acquire(const Record& base, const AcquireSpec& spec) {
   }
   grant(next, spec, std::nullopt);
   next.op = spec.op;
-  return Change::write_if_room(std::move(next));
+  return can_be_read_back(next) ? Change{.next = std::move(next)}
+                                : Change::decline(Declined::no_room);
 }
 
 Change release(const Record& base, ReleaseSpec spec) {
@@ -311,7 +312,7 @@ Change plain_release(const Record& base, FencingToken token) {
   Record next = base;
   remove_holders(next, EndKind::released, false, [](const Holder&) { return true; });
   next.op = plain_release_op(token);
-  return Change::write(std::move(next));
+  return {.next = std::move(next)};
 }
 
 Change acquire_in_turn(const Record& base, const AcquireSpec& spec,

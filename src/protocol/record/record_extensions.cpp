@@ -10,6 +10,7 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "protocol/record/extra_texts.hpp"
+#include "protocol/record/part_reader.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
@@ -62,34 +63,18 @@ std::optional<ReservationRenewal> take_renewal(std::string& who) {
 }
 
 std::optional<Reservation> parse_reservation(std::string_view text) {
-  constexpr std::size_t kParts = 8;
-  const auto parts = split_fields(text, ':', kParts);
-  if (!parts || parts->size() != kParts) {
-    return std::nullopt;
-  }
-  const Fields& part = *parts;
-  auto key = parse_free_text(part[0], kReservationKeyBytesMax);
-  const auto mode = kModeWords(part[1]);
-  const auto weight = parse_number(part[2], kSmallNumberMax);
-  const auto capacity = parse_number(part[3], kSmallNumberMax);
-  const auto since = parse_wall_time(part[4]);
-  const auto until = parse_wall_time(part[5]);
-  auto who = parse_free_text(part[6], kWhoBytesMax);
-  auto note = parse_free_text(part[7], kNoteBytesMax);
-  if (!key || key->empty() || !mode || !weight || !capacity || !since ||
-      (!until && part[5] != "-") || !who || !note) {
-    return std::nullopt;
-  }
-  auto renewal = until ? take_renewal(*who) : std::nullopt;
-  return Reservation{.key = std::move(*key),
-                     .mode = *mode,
-                     .weight = static_cast<std::uint32_t>(*weight),
-                     .capacity = static_cast<std::uint32_t>(*capacity),
-                     .since = *since,
-                     .until = until,
-                     .who = std::move(*who),
-                     .note = std::move(*note),
-                     .renewal = std::move(renewal)};
+  PartReader parts(text, ':');
+  Reservation one{
+      .key = parts.free_text(kReservationKeyBytesMax),
+      .mode = parts.next(kModeWords),
+      .weight = parts.small(),
+      .capacity = parts.small(),
+      .since = parts.next(parse_wall_time),
+      .until = parts.skip("-:") ? std::nullopt : std::optional(parts.next(parse_wall_time)),
+      .who = parts.free_text(kWhoBytesMax),
+      .note = parts.free_text(kNoteBytesMax)};
+  one.renewal = one.until ? take_renewal(one.who) : std::nullopt;
+  return parts.is_done() && !one.key.empty() ? std::optional(std::move(one)) : std::nullopt;
 }
 
 bool read_reservations(std::string_view text, Record& record) {

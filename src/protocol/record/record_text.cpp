@@ -9,13 +9,13 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "protocol/record/extra_texts.hpp"
+#include "protocol/record/part_reader.hpp"
 #include "protocol/record/record_extensions.hpp"
 #include "protocol/record/record_fields.hpp"
 
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kHolderFields = 11;
 constexpr std::size_t kFieldsMax = 64;
 
 // What a newer version may add keeps to the bytes of records, so that it can stand in any shell's
@@ -25,11 +25,14 @@ bool is_later_field(std::string_view text) {
   return !text.empty() && kFieldAlphabet.has_all(text);
 }
 
-// Those behind the first `known` parts; nothing if one may not stand in a record.
-std::optional<std::vector<std::string>> later_parts(const Fields& parts, std::size_t known) {
-  std::vector<std::string> later(parts.begin() + known, parts.end());
-  return std::ranges::all_of(later, is_later_field) ? std::optional(std::move(later))
-                                                    : std::nullopt;
+// Reads all parts after the first `known` ones.
+std::vector<std::string> later_parts(PartReader& parts, std::size_t known) {
+  std::vector<std::string> later;
+  while (parts.has_more()) {
+    later.emplace_back(parts.text());
+    parts.require(is_later_field(later.back()) && known + later.size() <= kFieldsMax);
+  }
+  return later;
 }
 
 void append_later(std::string& out, const std::vector<std::string>& parts) {
@@ -52,140 +55,77 @@ void append_holder(std::string& out, const Holder& holder) {
   append_later(out, extra_texts(holder));
 }
 
-[[gnu::flatten]] std::optional<Holder> parse_holder(std::string_view text) {
-  const auto parts = split_fields(text, ':', kFieldsMax);
-  if (!parts || parts->size() < kHolderFields) {
-    return std::nullopt;
+bool read_holder(std::string_view text, Holder& holder) {
+  constexpr std::size_t kParts = 11;
+  PartReader parts(text, ':');
+  holder.token.value = parts.number();
+  holder.client.text = parts.id();
+  holder.op.text = parts.id();
+  holder.mode = parts.next(kModeWords);
+  holder.weight = parts.small();
+  holder.terms = parts.terms();
+  if (!parts.skip("own:")) {
+    holder.ticket = parts.small();
   }
-  const auto& p = *parts;
-  const auto token = parse_number(p[0], std::numeric_limits<std::int64_t>::max());
-  const auto mode = kModeWords(p[3]);
-  const auto weight = parse_number(p[4], kSmallNumberMax);
-  const auto terms = parse_terms(p[5], p[6], p[7], p[8]);
-  auto who = parse_free_text(p[10], kWhoBytesMax);
-  auto later = later_parts(p, kHolderFields);
-  Holder holder{.client = {p[1]}, .op = {p[2]}};
-  if (!token || *token == 0 || !is_id_text(holder.client.text) || !is_id_text(holder.op.text) ||
-      !mode || !weight || !terms || !who || !later) {
-    return std::nullopt;
+  holder.who = parts.free_text(kWhoBytesMax);
+  if (parts.has_more()) {
+    set_extra_texts(holder, later_parts(parts, kParts));
   }
-  if (p[9] != "own") {
-    const auto ticket = parse_number(p[9], kSmallNumberMax);
-    if (!ticket) {
-      return std::nullopt;
-    }
-    holder.ticket = static_cast<std::uint32_t>(*ticket);
-  }
-  holder.token = FencingToken{*token};
-  holder.mode = *mode;
-  holder.weight = static_cast<std::uint32_t>(*weight);
-  holder.terms = *terms;
-  holder.who = std::move(*who);
-  if (!later->empty()) {
-    set_extra_texts(holder, std::move(*later));
-  }
-  return holder;
+  return parts && holder.token.value != 0;
 }
 
-bool parse_holders(std::string_view text, std::vector<Holder>& holders) {
-  const auto parts = split_fields(text, ',', kHoldersMax);
-  if (!parts || !holders.empty()) {
-    return false;
+bool read_holders(std::string_view text, std::vector<Holder>& holders) {
+  PartReader list(text, ',');
+  while (list.has_more()) {
+    Holder& holder = holders.emplace_back();
+    list.require(holders.size() <= kHoldersMax && read_holder(list.text(), holder) &&
+                 holder.mode == holders.front().mode &&
+                 std::ranges::count(holders, holder.token, &Holder::token) == 1);
   }
-  for (const std::string_view part : *parts) {
-    auto holder = parse_holder(part);
-    if (!holder) {
-      return false;
-    }
-    for (const Holder& other : holders) {
-      if (other.token == holder->token || other.mode != holder->mode) {
-        return false;
-      }
-    }
-    holders.push_back(std::move(*holder));
-  }
-  return true;
+  return list.is_done();
 }
 
-[[gnu::flatten]] std::optional<Departed> parse_departed(std::string_view text) {
-  const auto parts = split_fields(text, ':', 5);
-  if (!parts || parts->size() != 5) {
-    return std::nullopt;
-  }
-  const auto& p = *parts;
-  const auto token = parse_number(p[0], std::numeric_limits<std::int64_t>::max());
-  const auto how = kEndWords(p[2]);
-  const auto fenced = parse_number(p[3], 1);
-  auto who = parse_free_text(p[4], kWhoBytesMax);
-  Departed departed{.client = {p[1]}};
-  if (!token || !how || !fenced || !who || !is_id_text(departed.client.text)) {
-    return std::nullopt;
-  }
-  departed.token = FencingToken{*token};
-  departed.how = *how;
-  departed.fenced = *fenced == 1;
-  departed.who = std::move(*who);
-  return departed;
+bool read_departed(std::string_view text, std::optional<Departed>& departed) {
+  PartReader parts(text, ':');
+  departed = Departed{.token = {parts.number()},
+                      .client = {parts.id()},
+                      .how = parts.next(kEndWords),
+                      .fenced = parts.number(1) == 1,
+                      .who = parts.free_text(kWhoBytesMax)};
+  return parts.is_done();
 }
 
 constexpr std::string_view kOtherCommandPart = "other=1";
 
-std::optional<DoneJob> parse_job(std::string_view text) {
+bool read_done_jobs(std::string_view text, std::vector<DoneJob>& done) {
   constexpr std::size_t kParts = 4;
-  const auto parts = split_fields(text, ':', kFieldsMax);
-  if (!parts || parts->size() < kParts) {
-    return std::nullopt;
-  }
-  const auto& p = *parts;
-  const auto key = parse_free_text(p[0], kJobKeyBytesMax);
-  const auto token = parse_number(p[1], std::numeric_limits<std::int64_t>::max());
-  const auto at = parse_number(p[2], std::numeric_limits<std::int64_t>::max());
-  const auto who = parse_free_text(p[3], kWhoBytesMax);
-  const bool is_other = p.size() > kParts && p[kParts] == kOtherCommandPart;
-  const auto later = later_parts(p, is_other ? kParts + 1 : kParts);
-  if (!key || key->empty() || !token || !at || !who || !later) {
-    return std::nullopt;
-  }
-  return DoneJob{.key = *key,
-                 .token = FencingToken{*token},
-                 .at = *at,
-                 .who = *who,
-                 .later_fields = *later,
-                 .is_other_command = is_other};
-}
-
-bool parse_done(std::string_view text, std::vector<DoneJob>& done) {
-  const auto jobs = split_fields(text, ',', kDoneJobsMax);
-  for (const std::string_view job : jobs.value_or(Fields())) {
-    if (auto read = parse_job(job)) {
-      done.push_back(std::move(*read));
-    } else {
-      return false;
+  PartReader list(text, ',');
+  while (list.has_more()) {
+    PartReader parts(list.text(), ':');
+    DoneJob& job = done.emplace_back(DoneJob{.key = parts.free_text(kJobKeyBytesMax),
+                                             .token = {parts.number()},
+                                             .at = parts.number(),
+                                             .who = parts.free_text(kWhoBytesMax),
+                                             .later_fields = later_parts(parts, kParts)});
+    if (!job.later_fields.empty() && job.later_fields.front() == kOtherCommandPart) {
+      job.is_other_command = true;
+      job.later_fields.erase(job.later_fields.begin());
     }
+    list.require(parts && !job.key.empty() && done.size() <= kDoneJobsMax);
   }
-  return jobs.has_value();
+  return list.is_done();
 }
 
 std::optional<Plea> parse_plea(std::string_view text) {
   constexpr std::size_t kParts = 5;
-  const auto parts = split_fields(text, ':', kFieldsMax);
-  if (!parts || parts->size() < kParts) {
-    return std::nullopt;
-  }
-  const auto& p = *parts;
-  OpId op{p[0]};
-  const auto token = parse_number(p[1], std::numeric_limits<std::int64_t>::max());
-  const auto who = parse_free_text(p[2], kWhoBytesMax);
-  const auto message = parse_free_text(p[3], kNoteBytesMax);
-  const auto answer = parse_free_text(p[4], kNoteBytesMax);
-  const auto later = later_parts(p, kParts);
-  if (!is_id_text(op.text) || !token || !who || !message || !answer || !later) {
-    return std::nullopt;
-  }
-  Plea plea{
-      .op = op, .token = FencingToken{*token}, .who = *who, .message = *message, .answer = *answer};
-  set_extra_texts(plea, *later);
-  return plea;
+  PartReader parts(text, ':');
+  Plea plea{.op = {parts.id()},
+            .token = {parts.number()},
+            .who = parts.free_text(kWhoBytesMax),
+            .message = parts.free_text(kNoteBytesMax),
+            .answer = parts.free_text(kNoteBytesMax)};
+  set_extra_texts(plea, later_parts(parts, kParts));
+  return parts ? std::optional(std::move(plea)) : std::nullopt;
 }
 
 void append_plea(std::string& out, std::string_view key, const Boxed<Plea>& plea) {
@@ -207,11 +147,10 @@ bool parse_value(std::string_view key, std::string_view value, Record& record) {
     return number.has_value() && *number > 1;
   }
   if (key == "h") {
-    return parse_holders(value, record.holders);
+    return read_holders(value, record.holders);
   }
   if (key == "l") {
-    record.last = parse_departed(value);
-    return record.last.has_value();
+    return read_departed(value, record.last);
   }
   if (key == "g") {
     return parse_gate(value, record.gate);
@@ -222,7 +161,7 @@ bool parse_value(std::string_view key, std::string_view value, Record& record) {
     return record.data_token.value != 0;
   }
   if (key == "done") {
-    return parse_done(value, record.done);
+    return read_done_jobs(value, record.done);
   }
   if (key == "plea" || key == "newer") {
     auto& plea = key == "plea" ? record.plea : record.newer;
@@ -264,18 +203,6 @@ std::optional<WallTime> parse_wall_time(std::string_view text) {
 std::optional<std::chrono::milliseconds> parse_ms(std::string_view text) {
   const auto number = parse_number(text, kSmallNumberMax);
   return number ? std::optional(std::chrono::milliseconds(*number)) : std::nullopt;
-}
-
-std::optional<Terms> parse_terms(std::string_view lease, std::string_view stop,
-                                 std::string_view claim, std::string_view drift) {
-  const auto lease_ms = parse_ms(lease);
-  const auto stop_ms = parse_ms(stop);
-  const auto claim_ms = parse_ms(claim);
-  const auto ppm = parse_number(drift, kDriftPpmMax);
-  if (!lease_ms || !stop_ms || !claim_ms || !ppm) {
-    return std::nullopt;
-  }
-  return Terms{*lease_ms, *stop_ms, *claim_ms, static_cast<std::uint32_t>(*ppm)};
 }
 
 std::optional<std::string> parse_free_text(std::string_view text, std::size_t bytes_max) {
@@ -352,28 +279,21 @@ void append_record(std::string& out, const Record& record) {
 }
 
 std::optional<Record> parse_record(std::string_view text) {
-  const auto parts =
-      text.size() > kRecordBytesMax ? std::nullopt : split_fields(text, ';', kFieldsMax);
-  if (!parts || parts->size() < 3 || !(*parts)[1].starts_with("n=") ||
-      !(*parts)[2].starts_with("o=")) {
-    return std::nullopt;
+  std::optional<Record> record(std::in_place);  // A record is large, so it is never moved here.
+  PartReader fields(text, ';');
+  record->version = fields.small();
+  fields.require(text.size() <= kRecordBytesMax && record->version != 0 && fields.skip("n="));
+  record->count = fields.number(kTokenCountMax);
+  fields.require(fields.skip("o="));
+  record->op.text = fields.id();
+  for (std::size_t count = 3, place = 0; fields.has_more(); ++count) {
+    fields.require(count < kFieldsMax && parse_field(fields.text(), place, *record));
   }
-  Record record;
-  const auto version = parse_number((*parts)[0], kSmallNumberMax);
-  const auto count = parse_number((*parts)[1].substr(2), kTokenCountMax);
-  record.op.text = (*parts)[2].substr(2);
-  if (!version || *version == 0 || !count || !is_id_text(record.op.text)) {
-    return std::nullopt;
+  if (fields) {
+    read_extensions(*record);
+  } else {
+    record.reset();
   }
-  record.version = static_cast<std::uint32_t>(*version);
-  record.count = *count;
-  std::size_t place = 0;
-  for (std::size_t i = 3; i < parts->size(); ++i) {
-    if (!parse_field((*parts)[i], place, record)) {
-      return std::nullopt;
-    }
-  }
-  read_extensions(record);
   return record;
 }
 

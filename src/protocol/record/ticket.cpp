@@ -6,32 +6,10 @@
 
 #include "base/escape.hpp"
 #include "base/fields.hpp"
+#include "protocol/record/part_reader.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
-namespace {
-
-constexpr std::size_t kTicketFields = 13;
-
-std::optional<std::uint32_t> small(std::string_view text) {
-  const auto number = parse_number(text, kSmallNumberMax);
-  if (!number) {
-    return std::nullopt;
-  }
-  return static_cast<std::uint32_t>(*number);
-}
-
-std::optional<ProposerId> proposer(std::string_view text) {
-  const auto parts = split_fields(text, '.', 2);
-  const auto high = small(parts ? parts->front() : "");
-  const auto low = small(parts ? parts->back() : "");
-  if (!high || !low || parts->size() != 2) {
-    return std::nullopt;
-  }
-  return ProposerId{*high, *low};
-}
-
-}  // namespace
 
 bool senior(const Ticket& a, const Ticket& b) {
   return std::tie(a.number, a.claim.client) < std::tie(b.number, b.claim.client);
@@ -82,32 +60,16 @@ void append_ticket(std::string& out, const Ticket& ticket) {
 }
 
 std::optional<Ticket> parse_ticket(std::string_view text) {
-  const auto parts = split_fields(text, ':', kTicketFields);
-  if (!parts || parts->size() != kTicketFields) {
-    return std::nullopt;
-  }
-  const auto& p = *parts;
-  const auto number = small(p[0]);
-  const auto mode = kModeWords(p[2]);
-  const auto weight = small(p[3]);
-  const auto capacity = small(p[4]);
-  const auto refresh = small(p[5]);
-  const auto ttl = parse_ms(p[6]);
-  const auto terms = parse_terms(p[7], p[8], p[9], p[10]);
-  const auto from = proposer(p[11]);
-  auto who = parse_free_text(p[12], kWhoBytesMax);
-  ClientId client{p[1]};
-  if (!number || !mode || !weight || !capacity || !refresh || !ttl || !terms || !from || !who ||
-      !is_id_text(client.text)) {
-    return std::nullopt;
-  }
-  return Ticket{.number = *number,
-                .claim = {client, *mode, *weight, *capacity},
-                .terms = *terms,
-                .refresh = *refresh,
-                .ttl = *ttl,
-                .proposer = *from,
-                .who = std::move(*who)};
+  PartReader parts(text, ':');
+  Ticket ticket{.number = parts.small(),
+                .claim = {{parts.id()}, parts.next(kModeWords), parts.small(), parts.small()}};
+  ticket.refresh = parts.small();
+  ticket.ttl = parts.ms();
+  ticket.terms = parts.terms();
+  PartReader proposer(parts.text(), '.');
+  ticket.proposer = {proposer.small(), proposer.small()};
+  ticket.who = parts.free_text(kWhoBytesMax);
+  return parts.is_done() && proposer.is_done() ? std::optional(std::move(ticket)) : std::nullopt;
 }
 
 }  // namespace dexlock

@@ -41,6 +41,7 @@ constexpr std::size_t kHoldPartsWithOutcome = 10;
 
 std::string past_hold_text(const PastHold& hold) {
   std::string out;
+  out.reserve(kUsualLineBytes);
   append(out, hold.token.value, ':');
   append_moment(out, hold.from);
   append(out, ':');

@@ -1,5 +1,6 @@
 #include "protocol/wire/request_line.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -8,9 +9,11 @@
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/part_reader.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/wire/group_text.hpp"
 #include "protocol/wire/line_fields.hpp"
+#include "protocol/wire/parse_cache.hpp"
 #include "protocol/wire/sealed_text.hpp"
 
 namespace dexlock {
@@ -184,18 +187,9 @@ std::optional<std::string> parse_where_to(std::string_view text) {
 }
 
 std::optional<Claim> parse_claim(std::string_view text) {
-  const auto parts = split_fields(text, ':', 4);
-  if (!parts || parts->size() != 4) {
-    return std::nullopt;
-  }
-  auto client = parse_id((*parts)[0]);
-  const auto mode = kModeWords((*parts)[1]);
-  const auto weight = parse_small((*parts)[2]);
-  const auto capacity = parse_small((*parts)[3]);
-  if (!client || !mode || !weight || !capacity) {
-    return std::nullopt;
-  }
-  return Claim{{*client}, *mode, *weight, *capacity};
+  PartReader parts(text, ':');
+  const Claim claim{{parts.id()}, parts.next(kModeWords), parts.small(), parts.small()};
+  return parts.is_done() ? std::optional(claim) : std::nullopt;
 }
 
 std::optional<std::vector<BootId>> parse_boots(std::string_view text) {
@@ -320,15 +314,13 @@ CloseToNewNames read_close(std::string_view verb, LineFields& fields) {
   return asked;
 }
 
-// Nothing for a verb nobody knows.
-std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
-  for (const auto& [key_verb, read_request, parse_key_name] : kKeyVerbs) {
-    if (verb == key_verb) {
-      KeyRequest asked{.where = fields.next("place", parse_where),
-                       .key = fields.next("lock name", parse_key_name)};
-      asked.request = read_request(fields);
-      return asked;
-    }
+ClientLine read_line(std::string_view verb, LineFields& fields) {
+  if (const auto known = std::ranges::find(kKeyVerbs, verb, &KeyVerb::verb);
+      known != kKeyVerbs.end()) {
+    // All of a server's requests name the same place.
+    return KeyRequest{.where = fields.next("place", ParseCache<Where, parse_where>::read),
+                      .key = fields.next("lock name", known->parse_name),
+                      .request = known->read(fields)};
   }
   if (verb == "beats") {
     return BriefBeats{fields.next("place", parse_where),
@@ -365,8 +357,8 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
   if (verb == "keys") {
     return ListKeys{fields.next("place", parse_where)};
   }
-  if (verb == "ping") {
-    return Ping{};
+  if (verb == "prune") {
+    return read_prune(fields);
   }
   if (verb == "watch") {
     Watch asked{.where = fields.next("place", parse_where),
@@ -393,7 +385,10 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
   if (verb == "close" || verb == "close-pruned") {
     return read_close(verb, fields);
   }
-  return verb == "prune" ? std::optional<ClientLine>(read_prune(fields)) : std::nullopt;
+  if (verb != "ping") {
+    fields.refuse("verb", verb);
+  }
+  return Ping{};
 }
 
 void append_asked(std::string& out, const KeyRequest& asked) {
@@ -514,19 +509,20 @@ std::expected<NumberedRequest, WireError> parse_request_line(std::string_view li
   if (auto why = trouble_with_line(line)) {
     return refuse(*why);
   }
-  std::string verb = fields.next("verb", parse_word);
+  const auto any = [](std::string_view text) { return std::optional(text); };
+  std::string_view verb = fields.next("verb", any);
   const bool brief = verb == "brief";
   if (brief) {
-    verb = fields.next("verb", parse_word);
+    verb = fields.next("verb", any);
   }
-  auto asked = read_line(verb, fields);
-  if (!asked || !set_brief(*asked, brief)) {
+  NumberedRequest request{id, read_line(verb, fields)};
+  if (!set_brief(request.line, brief)) {
     fields.refuse("verb", verb);
   }
   if (!fields.finish()) {
     return refuse(fields.problem());
   }
-  return NumberedRequest{id, std::move(*asked)};
+  return request;
 }
 
 }  // namespace dexlock

@@ -1,8 +1,7 @@
 #include "protocol/wire/where.hpp"
 
-#include <utility>
-
 #include "base/fields.hpp"
+#include "protocol/record/part_reader.hpp"
 
 namespace dexlock {
 
@@ -22,17 +21,11 @@ std::optional<Epoch> parse_epoch(std::string_view text) {
 }
 
 std::optional<Where> parse_where(std::string_view text) {
-  const auto parts = split_fields(text, '.', 3);
-  if (!parts || parts->size() != 3 || !(*parts)[2].starts_with('e')) {
-    return std::nullopt;
-  }
-  auto group = parse_id((*parts)[0]);
-  auto incarnation = parse_id((*parts)[1]);
-  const auto epoch = parse_epoch((*parts)[2].substr(1));
-  if (!group || !incarnation || !epoch) {
-    return std::nullopt;
-  }
-  return Where{*group, *incarnation, *epoch};
+  PartReader parts(text, '.');
+  Where where{parts.id(), parts.id()};
+  parts.require(parts.skip("e"));
+  where.epoch = parts.next(parse_epoch);
+  return parts.is_done() ? std::optional(where) : std::nullopt;
 }
 
 }  // namespace dexlock
