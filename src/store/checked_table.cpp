@@ -2,9 +2,11 @@
 
 #include <lmdb.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <utility>
+#include <vector>
 
 #include "base/checksum.hpp"
 #include "os/wall_time.hpp"
@@ -41,9 +43,9 @@ std::string checksum_bytes(std::string_view key, std::string_view text) {
 }
 
 // The time tells `dex-lock prune` how long a lock has been idle. It costs no write of its own here.
-std::string dated_checksum(std::string_view key, std::string_view text) {
-  const auto now = std::chrono::floor<std::chrono::seconds>(wall_time());
-  const auto seconds = static_cast<std::uint32_t>(now.count());
+std::string dated_checksum(std::string_view key, std::string_view text,
+                           std::chrono::milliseconds time = wall_time()) {
+  const auto seconds = static_cast<std::uint32_t>(time / std::chrono::seconds(1));
   std::string bytes = checksum_bytes(key, text);
   bytes.append(sizeof seconds, '\0');
   std::memcpy(bytes.data() + sizeof(std::uint64_t), &seconds, sizeof seconds);
@@ -97,10 +99,10 @@ int find_near(MDB_cursor* cursor, std::string_view key, std::optional<std::strin
   return at.code;
 }
 
-int replace_current(MDB_cursor* cursor, std::string_view key, std::string_view text) {
+int put_at(MDB_cursor* cursor, std::string_view key, std::string_view text, unsigned flags = 0) {
   MDB_val wanted = to_lmdb(key);
   MDB_val value = to_lmdb(text);
-  return mdb_cursor_put(cursor, &wanted, &value, MDB_CURRENT);
+  return mdb_cursor_put(cursor, &wanted, &value, flags);
 }
 
 }  // namespace
@@ -121,9 +123,10 @@ CheckedTable::CheckedTable(MDB_txn* txn, std::size_t last_commit)
 }
 
 int CheckedTable::stamp() {
-  return current_ && changed_
+  const int code = put_deferred();
+  return code == MDB_SUCCESS && current_ && changed_
              ? put_entry(txn_, kChecksumPrefix, stamp_of(bytes_of_number(last_commit_ + 1)))
-             : MDB_SUCCESS;
+             : code;
 }
 
 int CheckedTable::update_checksums(std::string& next) {
@@ -186,6 +189,10 @@ int CheckedTable::look_up(std::string_view key, std::string_view& text, const Lo
 }
 
 int CheckedTable::get(std::string_view key, std::string_view& text) {
+  if (const auto at = deferred_.find(key); at != deferred_.end()) {
+    text = at->second.text;
+    return MDB_SUCCESS;
+  }
   return look_up(key, text, [&](bool, std::string_view wanted, Found& found) {
     return get_entry(txn_, wanted, found);
   });
@@ -197,6 +204,47 @@ int CheckedTable::put(std::string_view key, std::string_view text) {
   return code != MDB_SUCCESS || !current_ || key.size() > kCheckedKeyBytesMax
              ? code
              : put_entry(txn_, checksum_key(key), dated_checksum(key, text));
+}
+
+int CheckedTable::put_later(std::string_view key, std::string_view text) {
+  if (!current_ || key.size() > kCheckedKeyBytesMax) {
+    return put(key, text);
+  }
+  changed_ = true;
+  auto at = deferred_.find(key);
+  if (at == deferred_.end()) {
+    at = deferred_.emplace(key, Deferred()).first;
+  }
+  at->second.text = text;
+  at->second.time = wall_time();
+  return MDB_SUCCESS;
+}
+
+// The keys are sorted, so the cursors are often on the right pages already. After an error the
+// texts stay deferred, and the transaction can no longer commit.
+int CheckedTable::put_deferred() {
+  if (deferred_.empty()) {
+    return MDB_SUCCESS;
+  }
+  std::vector<std::pair<std::string_view, const Deferred*>> sorted;
+  for (const auto& [key, put] : deferred_) {
+    sorted.emplace_back(key, &put);
+  }
+  std::ranges::sort(sorted, {}, [](const auto& one) { return one.first; });
+  std::optional<Cursor> cursor;
+  int code = open_plain_cursor(cursor);
+  for (auto at = sorted.begin(); code == MDB_SUCCESS && at != sorted.end(); ++at) {
+    const auto& [key, put] = *at;
+    code = put_at(cursor->entries_.get(), key, put->text);
+    if (code == MDB_SUCCESS) {
+      code = put_at(cursor->checksums_.get(), checksum_key(key),
+                    dated_checksum(key, put->text, put->time));
+    }
+  }
+  if (code == MDB_SUCCESS) {
+    deferred_.clear();
+  }
+  return code;
 }
 
 int CheckedTable::erase(std::string_view key) {
@@ -214,8 +262,8 @@ int CheckedTable::erase(std::string_view key) {
 std::optional<std::chrono::seconds> CheckedTable::written_at(std::string_view key) {
   Found stored;
   std::uint32_t seconds = 0;
-  if (get_entry(txn_, checksum_key(key), stored) != MDB_SUCCESS || !stored ||
-      stored->size() != sizeof(std::uint64_t) + sizeof seconds) {
+  if (put_deferred() != MDB_SUCCESS || get_entry(txn_, checksum_key(key), stored) != MDB_SUCCESS ||
+      !stored || stored->size() != sizeof(std::uint64_t) + sizeof seconds) {
     return std::nullopt;
   }
   std::memcpy(&seconds, stored->data() + sizeof(std::uint64_t), sizeof seconds);
@@ -275,6 +323,11 @@ int CheckedTable::walk_after(std::string_view after, const Each& each) {
 }
 
 int CheckedTable::open_cursor(std::optional<Cursor>& cursor) {
+  const int code = put_deferred();
+  return code == MDB_SUCCESS ? open_plain_cursor(cursor) : code;
+}
+
+int CheckedTable::open_plain_cursor(std::optional<Cursor>& cursor) {
   int code = MDB_SUCCESS;
   const auto open_one = [&] {
     MDB_cursor* raw = nullptr;
@@ -300,11 +353,11 @@ int CheckedTable::Cursor::find(std::string_view key, std::string_view& text) {
 
 int CheckedTable::Cursor::replace(std::string_view key, std::string_view text) {
   table_->changed_ = true;
-  const int code = replace_current(entries_.get(), key, text);
+  const int code = put_at(entries_.get(), key, text, MDB_CURRENT);
   return code != MDB_SUCCESS || !table_->current_ || key.size() > kCheckedKeyBytesMax
              ? code
-             : replace_current(checksums_.get(), table_->checksum_key(key),
-                               dated_checksum(key, text));
+             : put_at(checksums_.get(), table_->checksum_key(key), dated_checksum(key, text),
+                      MDB_CURRENT);
 }
 
 }  // namespace dexlock

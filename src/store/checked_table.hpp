@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "store/key_table.hpp"
 
@@ -46,6 +47,9 @@ class CheckedTable {
   // Sets `text`, which is valid until the next change. Returns MDB_NOTFOUND if there is no entry.
   int get(std::string_view key, std::string_view& text);
   int put(std::string_view key, std::string_view text);
+  // This has the effect of put(), but LMDB gets only the last text of each key, and only when a
+  // cursor or the commit needs it. The transaction must not use put() or erase() afterwards.
+  int put_later(std::string_view key, std::string_view text);
   int erase(std::string_view key);
   // Returns the seconds since 1970 at the last put(), or nothing if the entry has no checksum.
   [[nodiscard]] std::optional<std::chrono::seconds> written_at(std::string_view key);
@@ -74,7 +78,16 @@ class CheckedTable {
 
  private:
   using Found = std::optional<std::string_view>;
+  struct Deferred {
+    std::string text;
+    std::chrono::milliseconds time{};
+  };
+  struct KeyHash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
 
+  int put_deferred();
+  int open_plain_cursor(std::optional<Cursor>& cursor);
   [[nodiscard]] Found verified(std::string_view key, Found text, Found checksum) const;
   template <class Lookup>
   int look_up(std::string_view key, std::string_view& text, const Lookup& lookup);
@@ -84,6 +97,7 @@ class CheckedTable {
   std::size_t last_commit_;
   bool current_ = true;
   bool changed_ = false;
+  std::unordered_map<std::string, Deferred, KeyHash, std::equal_to<>> deferred_;
   std::string checksum_key_;  // reused, to avoid an allocation for each key
 };
 

@@ -376,7 +376,9 @@ void LmdbEnv::Txn::after_get(std::string_view text) {
 }
 
 Result<void> LmdbEnv::Txn::put_raw(std::string_view key, std::string_view text) {
-  return after_put(entries_.put(key, text), key, text);
+  // A batch has its changes in the log, so LMDB does not need them yet.
+  return after_put(puts_ != nullptr ? entries_.put_later(key, text) : entries_.put(key, text), key,
+                   text);
 }
 
 Result<void> LmdbEnv::Txn::after_put(int code, std::string_view key, std::string_view text) {

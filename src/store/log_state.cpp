@@ -59,6 +59,7 @@ bool LogStateFile::write(const LogState& state) const {
     return false;
   }
   std::string line;
+  line.reserve(2 * kLogStateBytes);
   append(line, state.checkpoint, ' ', state.batch, ' ', state.table, ' ', state.written, ' ',
          state.synced, state.running ? " running" : " stopped");
   append(line, ' ', checksum_of("", line));

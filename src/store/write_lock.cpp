@@ -178,10 +178,12 @@ Result<void> WriteLock::take_among_processes(Time deadline, std::chrono::millise
 }
 
 bool WriteLock::awaited() const {
-  const std::string waiter = read_at(fd_.get(), kSignatureBytes, kWaiterBytes);
-  const std::size_t digits = std::min(waiter.find_first_not_of(' '), waiter.size());
+  std::array<char, kWaiterBytes> waiter{};
   Clock::rep waited = 0;
-  std::from_chars(waiter.data() + digits, waiter.data() + waiter.size(), waited);
+  if (::pread(fd_.get(), waiter.data(), waiter.size(), kSignatureBytes) > 0) {
+    std::from_chars(std::ranges::find_if(waiter, [](char c) { return c != ' '; }), waiter.end(),
+                    waited);
+  }
   // What lies ahead was written before the machine started anew.
   return waited > last_taken_.time_since_epoch().count() &&
          waited <= Clock::now().time_since_epoch().count();

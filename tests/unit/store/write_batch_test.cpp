@@ -37,6 +37,24 @@ TEST_F(EmbeddedStoreTest, KeptTurnsCostOneSyncAChangeAndNoneForVolatileOnes) {
   EXPECT_EQ(durable_there(*store, "n"), 2U);
 }
 
+// LMDB gets the changes of a batch only when something needs them there.
+TEST_F(EmbeddedStoreTest, EveryReaderSeesTheLatestChangesOfABatch) {
+  const Store store = keep(path());
+  ASSERT_TRUE(store);
+  const auto write_twice = [&](const std::string& key) {
+    return increment(*store, key, Part::durable) && increment(*store, key, Part::durable);
+  };
+  ASSERT_TRUE(write_twice("c"));
+  EXPECT_TRUE(store->write_times(std::vector<std::string>{"c"}).value().at(0));
+  ASSERT_TRUE(write_twice("b") && write_twice("c"));
+  EXPECT_EQ(store->cells_after("b", 1).value().at(0).cell.durable, "4");
+  ASSERT_TRUE(write_twice("c") && write_twice("a"));
+  EXPECT_TRUE(store->check());
+  EXPECT_FALSE(store->in_batch());
+  EXPECT_EQ(durable_there(*store, "a"), 2U);
+  EXPECT_EQ(durable_there(*store, "c"), 6U);
+}
+
 TEST_F(EmbeddedStoreTest, KeptTurnsAreGivenToWhoWaits) {
   const Store store = keep(path());
   ASSERT_TRUE(store && increment(*store, "n", Part::durable));
