@@ -45,13 +45,15 @@ class SocketRing final : public boost::asio::execution_context::service {
   // Nothing: the socket must go by the reactor.
   std::unique_ptr<SocketStream> take(Socket& socket, SocketStream::User& user);
 
+  // Sends and receives without waiting for the loop. Call this only between tasks of the loop.
+  void look();
+
  private:
   class Stream;
 
   void shutdown() override;
   void ask(Stream& stream);
   void look_soon();
-  void look();
   bool exchange();
   void tell();
   void watch();

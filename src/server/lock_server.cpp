@@ -16,6 +16,7 @@
 #include "net/certificate_expiry.hpp"
 #include "net/line_socket.hpp"
 #include "net/socket_ring.hpp"
+#include "net/socket_stream.hpp"
 #include "os/platform/machine.hpp"
 #include "protocol/wire/brief_beats.hpp"
 #include "protocol/wire/reply_line.hpp"
@@ -435,10 +436,13 @@ class Server final : public LockServer {
     board_.store_called();
     const Done done = store_.take(std::move(jobs));
     board_.store_answered();
+    SocketStream::write_after([&] { on_done(done); });
+    SocketRing::of(loop_).look();
+    // The replies have left, so no client waits for the log's thread or the timer.
+    std::ranges::for_each(done.log, [&](const std::string& line) { options_.on_lock(line); });
     if (!std::exchange(rests_, true)) {
       rest();
     }
-    on_done(done);
     tell_if_failed(done);
   }
 
@@ -469,7 +473,6 @@ class Server final : public LockServer {
   }
 
   void on_done(const Done& done) {
-    std::ranges::for_each(done.log, [&](const std::string& line) { options_.on_lock(line); });
     for (const auto& [id, said] : done.said) {
       const auto at = connections_.find(id);
       if (at == connections_.end()) {

@@ -337,6 +337,12 @@ Storage::Change EmbeddedAcceptor::change_of(const Asked& asked, const Storage::C
   return change;
 }
 
+bool EmbeddedAcceptor::rest() {
+  const bool is_busy = store_->rest();
+  is_busy ? holds_.flush_if_due(store_->wall_now()) : holds_.flush();
+  return is_busy;
+}
+
 Result<void> EmbeddedAcceptor::sync_promises() {
   const auto here = place();
   if (!here) {

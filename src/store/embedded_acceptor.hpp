@@ -123,8 +123,8 @@ class EmbeddedAcceptor {
   // loss of its volatile table lowers nothing.
   [[nodiscard]] Result<void> sync_promises();
   [[nodiscard]] Result<void> try_commit() { return store_->try_commit(); }
-  // As Storage::rest().
-  bool rest() { return store_->rest(); }
+  // Works like Storage::rest(). It also writes a server's history, so that no reply waits for it.
+  bool rest();
 
   // Where it votes; store_gone while it belongs to no group.
   [[nodiscard]] Result<Where> place();

@@ -1,9 +1,10 @@
 #include "store/hold_file.hpp"
 
 #include <algorithm>
-#include <deque>
-#include <map>
+#include <forward_list>
 #include <optional>
+#include <ranges>
+#include <unordered_map>
 #include <utility>
 
 #include "base/fields.hpp"
@@ -24,13 +25,10 @@ std::uint32_t checksum(std::string_view text) {
 
 std::size_t slot_of(std::string_view lock) { return checksum(lock) % kHoldSlots; }
 
-std::string line_of(std::string_view lock, const PastHold& hold) {
-  constexpr std::size_t kUsualBytes = 128;
-  std::string line;
-  line.reserve(kUsualBytes);
-  append(line, lock, ' ', past_hold_text(hold));
-  append(line, ' ', checksum(line), '\n');
-  return line;
+void append_line(std::string& out, std::string_view lock, const PastHold& hold) {
+  const std::size_t begin = out.size();
+  append(out, lock, ' ', past_hold_text(hold));
+  append(out, ' ', checksum(std::string_view(out).substr(begin)), '\n');
 }
 
 // The lines of a slot, each with its newline.
@@ -55,10 +53,16 @@ std::optional<PastHold> hold_in(std::string_view line, std::string_view lock) {
   return parse_past_hold(line.substr(lock.size() + 1, blank - lock.size() - 1));
 }
 
-bool has_token(std::string_view line, std::string_view lock, FencingToken token) {
+// Removes the line that was written when `hold` was granted, and copies its time.
+void take_grant_time(std::vector<std::string_view>& lines, std::string_view lock, PastHold& hold) {
   std::string begin;
-  append(begin, lock, ' ', token.value, ':');
-  return line.starts_with(begin);
+  append(begin, lock, ' ', hold.token.value, ':');
+  const auto at = std::ranges::find_if(lines, [&](auto line) { return line.starts_with(begin); });
+  const auto granted = at != lines.end() ? hold_in(*at, lock) : std::nullopt;
+  if (granted && granted->who == hold.who) {
+    hold.from = granted->from;
+    lines.erase(at);
+  }
 }
 
 bool is_of(std::string_view line, std::string_view lock) {
@@ -73,62 +77,50 @@ std::string outcome_name(std::string_view lock) { return std::string(lock) + '#'
 void HoldFile::note(const std::string& lock, const Record& before, const Record& after,
                     std::chrono::milliseconds now) {
   constexpr std::size_t kNotedMax = 8'192;  // about 2 MB
-  constexpr std::chrono::seconds kKeptFor{1};
+  const std::size_t slot = slot_of(lock);
+  const auto add = [&](const Holder& holder) -> PastHold& {
+    ++count_;
+    return noted_[slot].emplace_back(Noted{lock, {.token = holder.token, .who = holder.who}}).hold;
+  };
   for (const Holder& holder : before.holders) {
     if (!lists_hold(after, holder)) {
-      auto& of_lock = noted_[lock];
-      const auto granted = std::find_if(of_lock.rbegin(), of_lock.rend(), [&](const Noted& one) {
-        return one.hold.token == holder.token && one.hold.who == holder.who && !one.hold.to;
+      std::vector<Noted>& noted = noted_[slot];
+      const auto granted = std::find_if(noted.rbegin(), noted.rend(), [&](const Noted& one) {
+        return !one.hold.to && one.hold.token == holder.token && one.hold.who == holder.who &&
+               one.lock == lock;
       });
-      if (granted != of_lock.rend()) {
-        of_lock.splice(of_lock.end(), of_lock, std::next(granted).base());
+      if (granted != noted.rend()) {
+        std::rotate(std::prev(granted.base()), granted.base(), noted.end());
       } else {
-        add(of_lock, holder);
+        add(holder);
       }
-      Noted& ended = of_lock.back();
-      ended.order = ++order_;
-      ended.hold.to = now;
-      ended.hold.state = how_ended(holder, after);
-      ended.hold.outcome = stored_outcome(holder, after);
+      PastHold& ended = noted.back().hold;
+      ended.to = now;
+      ended.state = how_ended(holder, after);
+      ended.outcome = stored_outcome(holder, after);
     }
   }
   for (const Holder& holder : after.holders) {
     if (!lists_hold(before, holder)) {
-      add(noted_[lock], holder).hold.from = now;
+      add(holder).from = now;
     }
   }
-  const bool due = now - flushed_at_ >= kKeptFor || now < flushed_at_;
-  if (!noted_.empty() && (due || count_ >= kNotedMax)) {
+  if (count_ >= kNotedMax) {
+    flush();
+  }
+}
+
+void HoldFile::flush_if_due(std::chrono::milliseconds now) {
+  constexpr std::chrono::seconds kKeptFor{1};
+  if (!noted_.empty() && (now - flushed_at_ >= kKeptFor || now < flushed_at_)) {
     flush();
     flushed_at_ = now;
   }
 }
 
-// In place of the oldest one, if the file would have no room for that.
-HoldFile::Noted& HoldFile::add(std::list<Noted>& of_lock, const Holder& holder) {
-  if (of_lock.size() < kPastHoldsMax) {
-    of_lock.emplace_back();
-    ++count_;
-  } else {
-    of_lock.splice(of_lock.end(), of_lock, of_lock.begin());
-  }
-  Noted& noted = of_lock.back();
-  noted.order = ++order_;
-  noted.hold = {.token = holder.token, .who = std::move(noted.hold.who.assign(holder.who))};
-  return noted;
-}
-
 void HoldFile::flush() {
   if (!noted_.empty() && slots_->open(/*creates=*/true)) {
-    std::map<std::size_t, std::vector<Named>> by_slot;
-    for (const auto& [lock, of_lock] : noted_) {
-      auto& of_slot = by_slot[slot_of(lock)];
-      for (const Noted& one : of_lock) {
-        of_slot.emplace_back(lock, &one);
-      }
-    }
-    for (auto& [slot, noted] : by_slot) {
-      std::ranges::sort(noted, {}, [](const Named& one) { return one.second->order; });
+    for (auto& [slot, noted] : noted_) {
       write(slot, noted);
     }
   }
@@ -136,50 +128,38 @@ void HoldFile::flush() {
   count_ = 0;
 }
 
-void HoldFile::write(std::size_t slot, std::span<const Named> noted) const {
-  struct Line {
-    std::string_view text;  // as it was; empty: it is new
-    std::string_view lock;
-    PastHold hold;  // only of a new one
-  };
+void HoldFile::write(std::size_t slot, std::span<Noted> noted) const {
   const std::string old = slots_->read(slot);
-  std::deque<Line> lines;  // the newest first
-  for (const std::string_view line : lines_of(old)) {
-    lines.push_back({line, line.substr(0, line.find(' ')), {}});
-  }
-  std::deque<std::string> outcome_names;
-  for (const auto& [lock, one] : noted) {
-    Line line{.text = {}, .lock = lock, .hold = one->hold};
-    if (line.hold.outcome) {
-      lines.push_front({.text = {},
-                        .lock = outcome_names.emplace_back(outcome_name(lock)),
-                        .hold = {.token = line.hold.token,
-                                 .state = HoldState::released,
-                                 .outcome = std::exchange(line.hold.outcome, std::nullopt)}});
+  std::vector<std::string_view> old_lines = lines_of(old);
+  for (auto& [lock, hold] : noted) {
+    if (!hold.from) {
+      take_grant_time(old_lines, lock, hold);
     }
-    if (!line.hold.from) {
-      const auto at = std::ranges::find_if(lines, [&](const Line& known) {
-        return known.lock == line.lock && has_token(known.text, line.lock, line.hold.token);
-      });
-      const auto granted = at != lines.end() ? hold_in(at->text, lock) : std::nullopt;
-      if (granted && granted->who == line.hold.who) {
-        line.hold.from = granted->from;
-        lines.erase(at);
-      }
-    }
-    lines.push_front(std::move(line));
   }
   std::string text;
   text.reserve(kHoldSlotBytes);
-  std::map<std::string_view, std::size_t> of_lock;
-  for (const Line& line : lines) {
-    if (++of_lock[line.lock] > kPastHoldsMax) {
-      continue;
+  std::unordered_map<std::string_view, std::size_t> lines_by_name;  // These names get new lines.
+  std::forward_list<std::string> outcome_names;
+  const auto add = [&](std::string_view name, const PastHold& hold) {
+    const std::size_t size = text.size();
+    if (++lines_by_name[name] <= kPastHoldsMax) {
+      append_line(text, name, hold);
+      text.resize(text.size() < kHoldSlotBytes ? text.size() : size);
     }
-    const std::string made = line.text.empty() ? line_of(line.lock, line.hold) : std::string();
-    const std::string_view whole = line.text.empty() ? made : line.text;
-    if (text.size() + whole.size() < kHoldSlotBytes) {
-      text += whole;
+  };
+  for (auto& [lock, hold] : std::views::reverse(noted)) {
+    auto outcome = std::exchange(hold.outcome, std::nullopt);
+    add(lock, hold);
+    if (outcome) {
+      add(outcome_names.emplace_front(outcome_name(lock)),
+          {.token = hold.token, .state = HoldState::released, .outcome = std::move(outcome)});
+    }
+  }
+  for (const std::string_view line : old_lines) {
+    const auto count = lines_by_name.find(line.substr(0, line.find(' ')));
+    if ((count == lines_by_name.end() || ++count->second <= kPastHoldsMax) &&
+        text.size() + line.size() < kHoldSlotBytes) {
+      text += line;
     }
   }
   text += '\0';  // what stands behind it is old

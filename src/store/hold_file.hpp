@@ -17,12 +17,11 @@
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
-#include <list>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "protocol/wire/past_hold.hpp"
@@ -49,24 +48,21 @@ class HoldFile {
   // The one that changed last first, at most kPastHoldsMax.
   [[nodiscard]] std::vector<PastHold> holds_of(std::string_view lock);
 
-  // Writes what has been noted.
+  // Writes what has been noted. flush_if_due() does so at most once per second.
   void flush();
+  void flush_if_due(std::chrono::milliseconds now);
 
  private:
   struct Noted {
-    PastHold hold;            // without `from` if it came before the last flush
-    std::uint64_t order = 0;  // of its latest change
+    std::string lock;
+    PastHold hold;  // It has no `from` if it was granted before the last flush.
   };
-  using Named = std::pair<std::string_view, const Noted*>;
 
-  Noted& add(std::list<Noted>& of_lock, const Holder& holder);
-  void write(std::size_t slot, std::span<const Named> noted) const;
+  void write(std::size_t slot, std::span<Noted> noted) const;
 
   std::unique_ptr<HoldSlots> slots_;
-  // By lock: at most kPastHoldsMax, in their order.
-  std::unordered_map<std::string, std::list<Noted>> noted_;
-  std::size_t count_ = 0;  // of all locks
-  std::uint64_t order_ = 0;
+  std::map<std::size_t, std::vector<Noted>> noted_;  // Each slot has its latest change last.
+  std::size_t count_ = 0;
   std::chrono::milliseconds flushed_at_{};
 };
 

@@ -32,10 +32,12 @@ class FileHoldSlots final : public HoldSlots {
   }
 
   std::string read(std::size_t slot) const override {
-    std::string text(kHoldSlotBytes, '\0');
-    const ssize_t got =
-        ::pread(fd_.get(), text.data(), text.size(), static_cast<off_t>(slot * kHoldSlotBytes));
-    text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
+    std::string text;
+    text.resize_and_overwrite(kHoldSlotBytes, [&](char* bytes, std::size_t) {
+      const ssize_t got =
+          ::pread(fd_.get(), bytes, kHoldSlotBytes, static_cast<off_t>(slot * kHoldSlotBytes));
+      return got > 0 ? static_cast<std::size_t>(got) : 0;
+    });
     return text;
   }
 

@@ -25,6 +25,8 @@ teardown() {
   [ ! -e "$PLACE/ran" ]
   release-lock --owner me job
   get-lock --owner you job 30
+  # An idle server writes its history without another request.
+  eventually grep -qa '^job .*:released:' "$PLACE"/store-{a,b,c}/history
 }
 
 @test "any one of three may be killed, and comes back with all it knew" {

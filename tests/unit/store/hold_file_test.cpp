@@ -60,6 +60,7 @@ TEST_F(HoldFileTest, KeepsTheOutcomesOfTheLatestHolds) {
     const auto run = static_cast<std::uint8_t>(token - token % 2);
     after.last_run = LastJob{run, {.exit_status = run, .host = "web 1"}, {}};
     file_.note("a", {}, held(token), milliseconds(token * 600));
+    file_.flush_if_due(milliseconds(token * 600));
     file_.note("a", held(token), after, milliseconds(token * 600 + 500));
   }
   const auto holds = file_.holds_of("a");
@@ -85,7 +86,6 @@ TEST_F(HoldFileTest, OfAHandOverHasBothAndOfWhatWasMissedWhatIsKnown) {
 }
 
 TEST_F(HoldFileTest, EndsTheLaterOfTwoHoldsOfOneProgramWithOneToken) {
-  use(file_, "other", 1);  // from here on nothing is flushed for a second
   Record winner = held(1);
   winner.holders.front().client = {"twin"};
   winner.holders.front().op = {"twin"};
@@ -99,7 +99,6 @@ TEST_F(HoldFileTest, EndsTheLaterOfTwoHoldsOfOneProgramWithOneToken) {
 }
 
 TEST_F(HoldFileTest, EndsTheEarlierOfTwoWhoShareALock) {
-  use(file_, "other", 1);  // from here on nothing is flushed for a second
   Record both = held(1);
   both.holders.push_back(held(2, "bob").holders.front());
   Record rest = held(2, "bob");
@@ -170,16 +169,18 @@ TEST_F(HoldFileTest, PassesOverWhatIsTorn) {
 TEST_F(HoldFileTest, WritesAtOnceAndThenOnceInASecond) {
   HoldFile other(path());
   const auto written = [&] { return other.holds_of("a").size(); };
-  file_.note("a", {}, held(1), milliseconds(5000));
-  EXPECT_EQ(written(), 1U);
-  file_.note("a", held(1), held(2), milliseconds(5999));
-  EXPECT_EQ(written(), 1U);
+  const auto grant = [&](std::uint64_t token, milliseconds now) {
+    file_.note("a", token == 1 ? Record() : held(token - 1), held(token), now);
+    EXPECT_LT(written(), token) << "a request has waited for the file";
+    file_.flush_if_due(now);
+    return written();
+  };
+  EXPECT_EQ(grant(1, milliseconds(5000)), 1U);
+  EXPECT_EQ(grant(2, milliseconds(5999)), 1U);
   EXPECT_EQ(file_.holds_of("b").size(), 0U) << "who asks has all";
   EXPECT_EQ(written(), 2U);
-  file_.note("a", held(2), held(3), milliseconds(6000));
-  EXPECT_EQ(written(), 3U);
-  file_.note("a", held(3), held(4), milliseconds(10)) /* the wall clock was set back */;
-  EXPECT_EQ(written(), 4U);
+  EXPECT_EQ(grant(3, milliseconds(6000)), 3U);
+  EXPECT_EQ(grant(4, milliseconds(10)), 4U) << "the wall clock was set back";
 }
 
 TEST_F(HoldFileTest, ThatCannotBeKeptIsNoTrouble) {
