@@ -21,14 +21,22 @@ constexpr milliseconds kUsualValueLimit{10'000};
 // The keys of one request. What is wrong is noted, the first of it, and read as if it were missing.
 class RequestKeys {
  public:
-  explicit RequestKeys(const nlohmann::json& object) : object_(object) {}
+  explicit RequestKeys(const nlohmann::json::object_t& object) {
+    constexpr std::size_t kKeysOfAcquire = 32;
+    read_.reserve(kKeysOfAcquire);
+    unread_.reserve(object.size());
+    for (const auto& [key, value] : object) {
+      if (!value.is_null()) {
+        unread_.emplace_back(key, &value);
+      }
+    }
+  }
 
   // Call this last. A misspelled key is reported before the absence of the right one.
   void refuse_unread_keys(const std::string& request) {
-    for (const auto& [key, value] : object_.items()) {
-      const bool is_shared = key == "lock" || key == "limit_ms";
-      if (!value.is_null() && !is_shared && std::ranges::find(read_, key) == read_.end()) {
-        wrong_ = "unknown key \"" + key + "\"; " + request + " accepts ";
+    for (const auto& [key, value] : unread_) {
+      if (key != "lock" && key != "limit_ms") {
+        wrong_ = "unknown key \"" + std::string(key) + "\"; " + request + " accepts ";
         for (const std::string_view& known : read_) {
           wrong_.append(known).append(&known == &read_.back() ? "" : ", ");
         }
@@ -105,13 +113,21 @@ class RequestKeys {
   [[nodiscard]] const std::string& wrong() const { return wrong_; }
 
  private:
-  [[nodiscard]] const nlohmann::json* find(const char* key) {
-    const auto found = object_.find(key);
-    read_.emplace_back(key);
-    return found == object_.end() || found->is_null() ? nullptr : &*found;
+  using Member = std::pair<std::string_view, const nlohmann::json*>;
+
+  // Each key can be read only once.
+  [[nodiscard]] const nlohmann::json* find(std::string_view key) {
+    read_.push_back(key);
+    const auto found = std::ranges::find(unread_, key, &Member::first);
+    if (found == unread_.end()) {
+      return nullptr;
+    }
+    const nlohmann::json* const value = found->second;
+    unread_.erase(found);
+    return value;
   }
 
-  const nlohmann::json& object_;
+  std::vector<Member> unread_;
   std::vector<std::string_view> read_;
   std::string wrong_;
 };
@@ -309,7 +325,7 @@ std::expected<AgentRequest, BadAgentRequest> parse_agent_request(std::string_vie
   if (!object.is_object()) {
     return bad(std::nullopt, "not a JSON object; a request has the form {\"id\":...,\"do\":...}");
   }
-  RequestKeys keys(object);
+  RequestKeys keys(object.get_ref<const nlohmann::json::object_t&>());
   const AgentId id = keys.id("id");
   if (!keys.wrong().empty()) {
     return bad(std::nullopt, keys.wrong());
