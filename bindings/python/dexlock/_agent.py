@@ -252,7 +252,7 @@ class Agent:
                 return
             *lines, partial = (partial + data).split(b"\n")
             for line in lines:
-                self._on_event(json.loads(line))
+                self._on_event(json.loads(line.decode()))
             self._output.discard(data)
             self._wait_for_events(BACKLOG_PAUSE)
 

@@ -6,6 +6,7 @@ each other.
 
 from __future__ import annotations
 
+import collections.abc
 import inspect
 import math
 import os
@@ -16,6 +17,7 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple, TypeVar
 
 from ._errors import Error
 from ._handlers import reraise_if_from_handler
+from ._settings import encoded_environment
 
 Callback = TypeVar("Callback", bound=Callable[..., object])
 Names = Union[str, Iterable[str]]
@@ -91,7 +93,7 @@ def names(argument: str, value: Names) -> List[str]:
     """A string is one name, not a list of letters."""
     if isinstance(value, str):
         return [value] if value else []
-    if not isinstance(value, Iterable):
+    if not isinstance(value, collections.abc.Iterable):
         raise TypeError("%s must be a lock name or a list of them, not %r" % (argument, value))
     return list(value)
 
@@ -107,7 +109,10 @@ def permits(count: int, of: Optional[int]) -> Dict[str, int]:
 
 def key_or_default(key: Optional[str]) -> Optional[str]:
     """DEXLOCK_AS supplies the default, as it does for the dex-lock command."""
-    return key if key is not None else os.environ.get("DEXLOCK_AS") or None
+    encoded = encoded_environment()
+    if key is not None or (encoded is not None and b"DEXLOCK_AS" not in encoded):
+        return key
+    return os.environ.get("DEXLOCK_AS") or None
 
 
 def callback(argument: str, value: Optional[Callback], may_be_async: bool = False) -> Optional[Callback]:

@@ -158,6 +158,19 @@ def call_release(agent: Agent, keys: bytes) -> Event:
     return checked(answers[0])
 
 
+async def call_release_async(agent: Agent, keys: bytes) -> Event:
+    number = agent.new_id()
+    answers: List[Event] = []
+    answered = AsyncFlag()
+    try:
+        agent.ask_encoded(number, "release", _collector(agent, number, answers, answered.set), keys)
+        await wait_for_async(answered, agent, USUAL_ANSWER_TIME)
+    except BaseException:
+        agent.forget(number)
+        raise
+    return checked(answers[0])
+
+
 def call_briefly(agent: Agent, do: str, limit: float, **keys: Any) -> Optional[Event]:
     """Returns the event that answers a request within `limit` seconds, if there is one."""
     number = agent.new_id()

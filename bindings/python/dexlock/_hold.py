@@ -11,7 +11,7 @@ from . import _owners
 from ._acquire_request import AcquireRequest
 from ._agent import Agent, Event, encode_keys
 from ._arguments import warn
-from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, send, wait_for
+from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, call_release_async, send, wait_for
 from ._children import has_permanent_children
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
@@ -196,8 +196,7 @@ class Hold:
         if self._defer_release():
             return
         try:
-            keys = b',"lock":%d%b' % (self._number, encode_keys(self._release_keys()))
-            call_release(self.agent, keys)
+            call_release(self.agent, self._encoded_release())
         except Error as error:
             self.on_unconfirmed(error)
         else:
@@ -208,7 +207,7 @@ class Hold:
         if self._defer_release():
             return
         try:
-            await self.call_async("release", **self._release_keys())
+            await call_release_async(self.agent, self._encoded_release())
         except Error as error:
             self.on_unconfirmed(error)
         else:
@@ -266,6 +265,9 @@ class Hold:
             else:
                 self.agent.notify("cancel", request=self._number)
         self.forget()
+
+    def _encoded_release(self) -> bytes:
+        return b',"lock":%d%b' % (self._number, encode_keys(self._release_keys()))
 
     def _release_keys(self) -> Dict[str, Any]:
         keys: Dict[str, Any] = {}

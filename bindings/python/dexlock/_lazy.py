@@ -11,6 +11,7 @@ class _LazyAsyncio:
 
     def __getattr__(self, name: str) -> Any:
         import asyncio
+        self.__dict__ = vars(asyncio)  # Later lookups go straight to the module's variables.
         return getattr(asyncio, name)
 
 

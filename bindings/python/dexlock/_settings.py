@@ -68,6 +68,14 @@ def current_environment() -> Dict[str, str]:
     return {name: value for name, value in values.items() if value is not None}
 
 
+def encoded_environment() -> Optional[Dict[bytes, bytes]]:
+    """Returns the table behind os.environ, or None if the program has replaced os.environ.
+
+    Each miss in os.environ.get() raises two exceptions, which would be a quarter of the cost of taking a lock.
+    """
+    return getattr(os.environ, "_data", None)
+
+
 def settings_of(servers: object, config_dir: object, local: object, state_dir: object, env: object,
                 group: object = OMITTED, lock_schema: object = OMITTED) -> Settings:
     variables = {} if env is None else _variables(env)

@@ -158,6 +158,15 @@ class ReusedRequestTest(PlaceTest):
         with mock.patch.object(sys, "argv", ["renamed"]), lock:
             self.assertIn(b"renamed", subprocess.run(["dex-lock", "show-lock", "job"], capture_output=True).stdout)
 
+    def test_a_replaced_environment_is_read_too(self):
+        dexlock.reserve("job", key="mine")
+        lock = dexlock.Lock("job", wait=0)
+        with mock.patch.object(os, "environ", dict(os.environ, DEXLOCK_AS="mine")):
+            with lock:
+                pass
+            os.environ["DEXLOCK_LOCAL"] = "1"
+            self.assertRaisesRegex(dexlock.Error, "DEXLOCK_LOCAL has changed", lock.acquire)
+
     def test_a_pickled_lock_has_no_request(self):
         with dexlock.Lock("job") as lock:
             pass
