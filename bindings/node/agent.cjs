@@ -28,6 +28,7 @@ const USUAL_ANSWER_TIME = 5000; // ms
 const PING_PERIOD = 250; // ms
 const SILENT_PERIODS_MAX = 12;
 const CATCH_UP_PERIOD = 40; // ms
+const QUICK_GRANT = 10; // ms; this is one step of uptime()
 const EXIT_LIMIT = 2000; // ms
 const EXIT_POLL = 2; // ms
 
@@ -253,11 +254,15 @@ class Agent {
   /**
    * Call this with a held lock before now(). In some containers, /proc/uptime shows the container's age.
    * @param {number} lock
+   * @param {AgentEvent} grant If it has arrived quickly, it saves a request for the agent's time.
+   * @param {number} asked the value of uptime() before the request for the lock
    */
-  async compareClocks(lock) {
-    const asked = uptime();
+  async compareClocks(lock, grant, asked) {
+    const now = uptime();
+    const isRecent = this.#ahead !== Infinity && now - asked <= QUICK_GRANT;
     this.#caughtUpAt = monotonicTime(); // The answer comes after all earlier events.
-    const {remaining_ms: left, deadline_ms: deadline} = await this.call({do: "remaining", lock});
+    asked = isRecent ? asked : now;
+    const {remaining_ms: left, deadline_ms: deadline} = isRecent ? grant : await this.call({do: "remaining", lock});
     if (deadline !== null) {
       requireSameClock(asked, deadline - left);
       this.#ahead = Math.min(this.#ahead, deadline - left + 1 - asked); // 1: both are rounded down

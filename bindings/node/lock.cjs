@@ -5,7 +5,7 @@ const {clearTimeout, setImmediate, setTimeout} = require("node:timers");
 
 const {Agent, TIMER_MAX} = require("./agent.cjs");
 const {hasOnlyServices, hasStoppedChild, markChildren} = require("./children.cjs");
-const {pause} = require("./clock.cjs");
+const {pause, uptime} = require("./clock.cjs");
 const {DexLockError, Lost, checked} = require("./errors.cjs");
 const {whenExiting} = require("./exit.cjs");
 const {SharedHold} = require("./nesting.cjs");
@@ -101,11 +101,13 @@ class Lock {
       }
     }
     let giveUp = () => {};
+    let asked = 0;
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve, reject) => {
       lock.#use.onClose = reject; // This has no effect once the lock has been granted.
       giveUp = () => reject(signal?.reason);
       signal?.addEventListener("abort", giveUp);
+      asked = uptime();
       lock.#id = lock.#agent.ask(request, (event) => lock.#onEvent(event, resolve, onWaiting));
     });
     let isRefused = false;
@@ -115,7 +117,7 @@ class Lock {
       const event = await lock.#agent.watch(answer, Number(request.wait_ms ?? Infinity));
       isRefused = event.event === "refused";
       checked(event);
-      await lock.#agent.compareClocks(lock.#id);
+      await lock.#agent.compareClocks(lock.#id, event, asked);
       signal?.throwIfAborted();
       lock.#watch();
     } catch (error) {
