@@ -64,8 +64,7 @@ EngineOptions Process::call_options(bool forms_group) {
 LeaseSource Process::lease_source() {
   if (!engine_) {
     engine_ = std::make_shared<BackgroundEngine>(*this);
-    lease_context_ = std::make_shared<const LeaseContext>(
-        host_.context(), name_, std::make_shared<std::atomic<std::size_t>>());
+    lease_context_ = std::make_shared<const LeaseContext>(host_.context(), name_);
     post([this] { engine_->engine().open(); });
   }
   return {engine_, lease_context_};

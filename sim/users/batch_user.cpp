@@ -22,8 +22,7 @@ void BatchUser::on_own_timer() {
 void BatchUser::run_program(Process& process) {
   const LeaseSource source{
       std::make_shared<DrivenEngine>(process, host_.context(), Process::call_options()),
-      std::make_shared<const LeaseContext>(host_.context(), name_,
-                                           std::make_shared<std::atomic<std::size_t>>())};
+      std::make_shared<const LeaseContext>(host_.context(), name_)};
   while (process.alive() && !satisfied_) {
     run_job(process, source, "step" + std::to_string(steps_++ % keys_));
   }

@@ -64,8 +64,7 @@ void FormingUser::run_program(Process& process) {
   context.begins_anew = sim_.planted(Plant::group_memory_ignored);
   const LeaseSource source{
       std::make_shared<DrivenEngine>(process, context, Process::call_options()),
-      std::make_shared<const LeaseContext>(context, name_,
-                                           std::make_shared<std::atomic<std::size_t>>())};
+      std::make_shared<const LeaseContext>(context, name_)};
   const Cluster& cluster = source.engine->engine().cluster();
   cluster_ = &cluster;
   const auto lease = source.acquire({.name = process.name()}, {}, process.ended());

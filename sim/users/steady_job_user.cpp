@@ -29,8 +29,7 @@ void SteadyJobUser::on_own_timer() {
 std::string SteadyJobUser::run_job(Process& process) {
   const LeaseSource source{
       std::make_shared<DrivenEngine>(process, host_.context(), Process::call_options()),
-      std::make_shared<const LeaseContext>(host_.context(), name_,
-                                           std::make_shared<std::atomic<std::size_t>>())};
+      std::make_shared<const LeaseContext>(host_.context(), name_)};
   const std::chrono::milliseconds timeout = sim_.scenario.lease;
   const std::string key = chance(500'000) ? "job" + std::to_string(sim_.next_number()) : "";
   auto lease =

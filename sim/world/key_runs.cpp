@@ -45,9 +45,7 @@ class KeyUser final : public User {
   void run_program(Process& process) {
     const auto engine =
         std::make_shared<DrivenEngine>(process, host_.context(), Process::call_options());
-    const LeaseSource source{
-        engine, std::make_shared<const LeaseContext>(host_.context(), name_,
-                                                     std::make_shared<std::atomic<std::size_t>>())};
+    const LeaseSource source{engine, std::make_shared<const LeaseContext>(host_.context(), name_)};
     while (process.alive() && !satisfied_) {
       if (workload_->is_ready && !sim_.healed && chance(300'000)) {
         reset(*engine, chance(20'000) ? "" : draw_old_key());

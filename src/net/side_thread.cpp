@@ -15,6 +15,9 @@ namespace {
 
 constexpr std::chrono::milliseconds kLastFiles{500};
 constexpr std::size_t kKeysMax = 4096;
+// After its last task, the thread collects those of put_latest() for this long. A program that takes
+// one lock after another would otherwise pay for waking it each time.
+constexpr std::chrono::milliseconds kCollectingTime{1};
 
 class FileThread final : public boost::asio::execution_context::service {
  public:
@@ -40,6 +43,7 @@ struct SideThread::Mailbox {
   std::deque<Task> tasks GUARDED_BY(mutex);
   std::map<std::string, Task> latest GUARDED_BY(mutex);  // each has a task that does it
   bool busy GUARDED_BY(mutex) = false;
+  bool collects GUARDED_BY(mutex) = false;
   bool answers GUARDED_BY(mutex) = true;  // else the loop may be gone
   bool closed GUARDED_BY(mutex) = false;
 };
@@ -63,29 +67,28 @@ void SideThread::put(Task task) {
 }
 
 void SideThread::put_latest(const std::string& key, Task task) {
-  {
-    const MutexLock lock(mailbox_->mutex);
-    auto& latest = mailbox_->latest;
-    if (const auto at = latest.find(key); at != latest.end()) {
-      at->second = std::move(task);
-      return;
-    }
-    if (latest.size() >= kKeysMax) {
-      return;
-    }
-    latest.emplace(key, std::move(task));
+  const MutexLock lock(mailbox_->mutex);
+  auto& latest = mailbox_->latest;
+  if (latest.size() >= kKeysMax && !latest.contains(key)) {
+    return;
   }
-  put([mailbox = mailbox_.get(), key] {
-    MutexLock lock(mailbox->mutex);
-    const Task newest = std::move(mailbox->latest.extract(key).mapped());
-    lock.unlock();
-    return newest();
-  });
+  if (const auto [at, is_new] = latest.insert_or_assign(key, std::move(task)); is_new) {
+    mailbox_->tasks.emplace_back([mailbox = mailbox_.get(), at = at] {
+      MutexLock taking(mailbox->mutex);
+      const Task newest = std::move(mailbox->latest.extract(at).mapped());
+      taking.unlock();
+      return newest();
+    });
+    if (!mailbox_->collects) {
+      mailbox_->changed.notify_all();
+    }
+  }
 }
 
 bool SideThread::finish(std::chrono::milliseconds limit) {
   MutexLock lock(mailbox_->mutex);
   mailbox_->answers = false;
+  mailbox_->changed.notify_all();
   return mailbox_->changed.wait_for(lock, limit, [this]() REQUIRES(mailbox_->mutex) {
     return mailbox_->tasks.empty() && !mailbox_->busy;
   });
@@ -96,8 +99,12 @@ void SideThread::serve(const std::shared_ptr<Mailbox>& mailbox) {
     Task task;
     {
       MutexLock lock(mailbox->mutex);
-      mailbox->busy = false;
+      mailbox->collects = std::exchange(mailbox->busy, false) && mailbox->tasks.empty();
       mailbox->changed.notify_all();
+      if (mailbox->collects && !mailbox->closed) {
+        mailbox->changed.wait_for(lock, kCollectingTime);
+      }
+      mailbox->collects = false;
       mailbox->changed.wait(lock, [&]() REQUIRES(mailbox->mutex) {
         return mailbox->closed || !mailbox->tasks.empty();
       });

@@ -82,8 +82,7 @@ Result<ConfigPlaces> places_of_client(const ClientOptions& options) {
 }
 
 std::shared_ptr<const LeaseContext> with_this_holder(ClientContext context) {
-  return std::make_shared<LeaseContext>(std::move(context), who_text(who_here(own_pid(), "")),
-                                        std::make_shared<std::atomic<std::size_t>>());
+  return std::make_shared<LeaseContext>(std::move(context), who_text(who_here(own_pid(), "")));
 }
 
 }  // namespace

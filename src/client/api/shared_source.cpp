@@ -80,14 +80,11 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
     }
   }
   TRY_ASSIGN(auto client, ClientContext::load());
-  auto context = std::make_shared<LeaseContext>(std::move(client),
-                                                who_text(who_here(::getpid(), "")), nullptr);
+  auto context =
+      std::make_shared<LeaseContext>(std::move(client), who_text(who_here(::getpid(), "")));
   const MutexLock lock(latest.mutex);
   context->command = latest.command;
   context->takes_turns = latest.takes_turns;
-  context->first_uses = latest.surroundings == present
-                            ? latest.context->first_uses
-                            : std::make_shared<std::atomic<std::size_t>>();
   latest.surroundings = std::move(present);
   latest.read_at = now;
   latest.context = context;

@@ -22,11 +22,6 @@ constexpr std::chrono::milliseconds kPushedPoll{500};
 constexpr std::chrono::milliseconds kPostponementPerPosition{10};
 constexpr std::chrono::milliseconds kLongestPostponement{4000};
 
-// The count alone does not tell: in etcd it begins at the revision.
-bool shows_second_grant(const std::optional<State>& state) {
-  return state && record_of(*state).count > 1 && record_of(*state).last;
-}
-
 SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options) {
   INVARIANT(cluster.group().has_value());
   SessionSetup setup = options.setup;
@@ -250,8 +245,11 @@ SeenLock LockDriver::seen() const {
     seen.token = remembered_->token;
     seen.token.forgotten = seen.token.forgotten || set_back_;
   }
+  seen.token.round = seen.round;
+  if (session_.observers().empty()) {
+    return seen;
+  }
   std::vector<IdText> greeted;
-  greeted.reserve(cluster_.size());
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto& greeting = cluster_.servers()[server].state.greeting;
     if (!greeting) {
@@ -280,8 +278,6 @@ SeenLock LockDriver::seen() const {
       return sight.grant.token == record_of(*chosen).last->token;
     });
   }
-  seen.first_use = seen.sights.empty() && seen.tickets.empty() &&
-                   std::ranges::none_of(session_.states(), shows_second_grant);
   return seen;
 }
 

@@ -117,8 +117,10 @@ void HostMemory::use_for_client() { of_client_ = true; }
 
 // In a common file, two groups would erase each other's sightings of one lock name. Single tries
 // would then never take over from a dead holder.
-std::string HostMemory::seen_name(const std::string& lock_file) const {
-  return of_client_ ? digest(group_file_.path().filename().native() + lock_file) : lock_file;
+StatePath HostMemory::seen_file(const std::string& lock_file) const {
+  const auto name =
+      of_client_ ? digest(group_file_.path().filename().native() + lock_file) : lock_file;
+  return {state_dir_.host(), state_dir_.path().native() + "/seen/" + name};
 }
 
 std::optional<std::string> HostMemory::group() const {
@@ -150,29 +152,35 @@ void HostMemory::inherit_tokens(const std::string& servers) {
 }
 
 std::optional<KnownToken> HostMemory::known_token(const std::string& lock_file) const {
-  if (auto own = tokens_.find(lock_file); own || !inherited_tokens_) {
+  auto own = tokens_.find(lock_file);
+  if (!inherited_tokens_ || (own && own->token.value != 0)) {
     return own;
   }
   const auto token = inherited_tokens_->find(lock_file);
-  return token && token->group == group().value_or(token->group) ? token : std::nullopt;
+  return token && token->group == group().value_or(token->group) ? token : own;
 }
 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
-  const auto text = read_state_file(state_dir_ / "seen" / seen_name(lock_file));
+  const auto text = read_state_file(seen_file(lock_file));
   auto seen = text ? parse_seen(*text) : std::nullopt;
   if (auto token = known_token(lock_file)) {
     if (!seen || seen->group != token->group) {
       seen = SeenLock{.group = token->group};
     }
+    seen->round = std::max(seen->round, token->round);
     seen->token = std::move(*token);
   }
   return seen;
 }
 
 void HostMemory::remember_seen(const std::string& lock_file, const SeenLock& seen) const {
-  // Not being able to remember costs time only; a full disk is told where it matters.
-  static_cast<void>(write_state_file(state_dir_ / "seen" / seen_name(lock_file), seen_text(seen)));
   tokens_.note(lock_file, seen.token);
+  if (seen.has_observations()) {
+    // A failed write only costs waiting time. A full disk is reported where it matters.
+    static_cast<void>(write_state_file(seen_file(lock_file), seen_text(seen)));
+  } else {
+    seen_file(lock_file).remove();
+  }
 }
 
 }  // namespace dexlock

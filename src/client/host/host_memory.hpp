@@ -31,8 +31,10 @@ struct SeenLock {
   };
   std::vector<Sight> sights;
   std::vector<TicketSighting> tickets;
-  KnownToken token{};      // unlike the rest kept over a reboot
-  bool first_use = false;  // nobody else has ever had the lock or waits for it; not kept
+  KnownToken token{};  // unlike the rest kept over a reboot
+
+  // Only a lock with holders or waiters has a file of its own.
+  [[nodiscard]] bool has_observations() const { return !sights.empty() || !tickets.empty(); }
 };
 
 // The text omits the token, which has a file of its own.
@@ -80,7 +82,7 @@ class HostMemory {
   }
 
  private:
-  [[nodiscard]] std::string seen_name(const std::string& lock_file) const;
+  [[nodiscard]] StatePath seen_file(const std::string& lock_file) const;
   [[nodiscard]] std::optional<KnownToken> known_token(const std::string& lock_file) const;
 
   StatePath state_dir_;

@@ -1,14 +1,14 @@
-// The highest fencing token that this host knows of each lock of one group. Servers that were set
-// back to an earlier state, as by a backup, know of none so high, and are found out by it. Unlike
-// what was seen of holders it counts for ever, also after a reboot.
+// The highest fencing token that this host has seen for each lock of one group. Servers that have
+// been rolled back, as by restoring a backup, know only lower tokens, which gives them away. Unlike
+// observations of holders, tokens stay valid after a reboot.
 //
-// A sparse file of places of one size; a lock's digest leads to its place, where it may push out
-// another one.
+// The file is a sparse table. A lock's digest selects its slot, where it may replace another lock.
+// Versions up to 0.8.0 stop reading a slot at the two spaces, and write no round.
 //
-//   place = DIGEST GROUP TOKEN known|forgotten, blanks, newline
+//   slot = DIGEST GROUP TOKEN known|forgotten, two spaces, ROUND, spaces, newline
 //
-// Invariants:  a token is only ever replaced by a higher one of the same lock and group;
-//              what is missing or torn costs a check, not a lock. The file has a greatest size.
+// Invariants:  within one lock and group, only a higher token replaces a token;
+//              a missing or torn slot costs a check, and never a lock.
 // Threads:     any.      Never does: sync.
 #pragma once
 
@@ -24,8 +24,9 @@ namespace dexlock {
 
 struct KnownToken {
   std::string group;
-  FencingToken token;
-  bool forgotten = false;  // when last asked the servers did not know of it
+  FencingToken token;       // It is zero if unknown, or if the store detects rollbacks itself.
+  bool forgotten = false;   // The servers did not know the token when they were last asked.
+  std::uint64_t round = 0;  // A classic ballot that starts above this round needs no retry.
   friend bool operator==(const KnownToken&, const KnownToken&) = default;
 };
 

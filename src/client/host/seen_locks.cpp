@@ -5,31 +5,53 @@
 namespace dexlock {
 namespace {
 
-constexpr std::chrono::seconds kWrittenAgain{1};
-constexpr std::chrono::minutes kAllWrittenAgain{1};
-constexpr std::chrono::milliseconds kBusyWrittenAgain{100};
-constexpr std::size_t kLocksMax = 10'000;  // beyond that they are read and written each time
+constexpr std::chrono::milliseconds kWrittenAgain{100};
+constexpr std::chrono::seconds kWrittenAgainByWaiter{1};
+constexpr std::size_t kLocksMax = 10'000;  // A map that has reached this size starts again.
+
+template <class Entry>
+void put_limited(std::unordered_map<std::string, Entry>& map, const std::string& file,
+                 Entry entry) {
+  if (map.size() >= kLocksMax && !map.contains(file)) {
+    map.clear();
+  }
+  map.insert_or_assign(file, std::move(entry));
+}
+
+SeenLock seen_as_free(const KnownToken& known) {
+  return {.group = known.group, .round = known.round, .token = known};
+}
 
 }  // namespace
 
+std::optional<SeenLock> SeenLocks::recall(const std::string& file, Clock::time_point now) {
+  const MutexLock lock(mutex_);
+  if (const auto at = free_.find(file); at != free_.end()) {
+    const bool is_recent = now - at->second.written < kWrittenAgain;
+    return is_recent ? std::optional(seen_as_free(at->second.latest)) : std::nullopt;
+  }
+  const auto at = busy_.find(file);
+  const bool is_recent = at != busy_.end() && now - at->second.written < kWrittenAgain;
+  return is_recent ? at->second.unwritten : std::nullopt;
+}
+
 std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory,
                                         Clock::time_point now) {
-  std::optional<SeenLock> own;
-  {
-    const MutexLock lock(mutex_);
-    if (const auto at = free_.find(file); at != free_.end()) {
-      own = at->second.seen;
-      if (now - at->second.written < kWrittenAgain) {
-        return own;
-      }
-    } else if (const auto busy = busy_.find(file); busy != busy_.end() && busy->second.unwritten &&
-                                                   now - busy->second.written < kBusyWrittenAgain) {
-      return busy->second.unwritten;
-    }
+  if (auto recent = recall(file, now)) {
+    return recent;
   }
   auto seen = memory.seen(file);
-  if (seen && own && seen->group == own->group) {
-    seen->round = std::max(seen->round, own->round);
+  // The latest token may not have been due for writing, or the disk may be full.
+  const MutexLock lock(mutex_);
+  if (const auto at = free_.find(file); at != free_.end()) {
+    const KnownToken& own = at->second.latest;
+    if (!seen) {
+      return seen_as_free(own);
+    }
+    if (seen->group == own.group && seen->token.token < own.token) {
+      seen->token = own;
+    }
+    seen->round = std::max(seen->round, seen->group == own.group ? own.round : 0);
   }
   return seen;
 }
@@ -37,39 +59,27 @@ std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemor
 SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
                                Clock::time_point now) {
   const MutexLock lock(mutex_);
-  const auto at = free_.find(file);
-  if (!seen.sights.empty() || !seen.tickets.empty()) {
-    if (at != free_.end()) {
-      free_.erase(at);
-    }
+  if (seen.has_observations()) {
+    free_.erase(file);
     return note_busy(file, seen, now);
   }
-  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain) {
-    at->second.seen = seen;
-    if (now - at->second.written < kWrittenAgain) {
-      return Due::nothing;
-    }
-    at->second.written = now;
-    return Due::token;
+  if (const auto at = free_.find(file);
+      at != free_.end() && now - at->second.written < kWrittenAgain) {
+    at->second.latest = seen.token;
+    return Due::nothing;
   }
-  if (free_.size() >= kLocksMax) {
-    free_.clear();
-  }
-  free_.insert_or_assign(file, Free{seen, now, now});
-  return Due::all;
+  put_limited(free_, file, {seen.token, now});
+  return Due::token;
 }
 
 bool SeenLocks::take_write(const std::string& file, const SeenLock& seen, Clock::time_point now) {
   const MutexLock lock(mutex_);
   if (const auto last = by_waiters_.find(file); last != by_waiters_.end() &&
-                                                now - last->second.at < kWrittenAgain &&
-                                                seen.round > last->second.seen.round) {
+                                                now - last->second.at < kWrittenAgainByWaiter &&
+                                                seen.round > last->second.round) {
     return false;
   }
-  if (by_waiters_.size() >= kLocksMax) {
-    by_waiters_.clear();
-  }
-  by_waiters_.insert_or_assign(file, Written{seen, now});
+  put_limited(by_waiters_, file, {seen.round, now});
   return true;
 }
 
@@ -78,15 +88,11 @@ SeenLocks::Due SeenLocks::note_busy(const std::string& file, const SeenLock& see
                                     Clock::time_point now) {
   const FencingToken token = seen.token.token;
   const auto at = busy_.find(file);
-  if (at != busy_.end() && token > at->second.token &&
-      now - at->second.written < kBusyWrittenAgain) {
+  if (at != busy_.end() && token > at->second.token && now - at->second.written < kWrittenAgain) {
     at->second.unwritten = seen;
     return Due::token;
   }
-  if (busy_.size() >= kLocksMax) {
-    busy_.clear();
-  }
-  busy_.insert_or_assign(file, Busy{token, now, std::nullopt});
+  put_limited(busy_, file, {token, now, std::nullopt});
   return Due::all;
 }
 

@@ -1,11 +1,9 @@
-// What the leases of this process have seen of locks lately. Whoever takes a free lock again and
-// again neither reads nor writes this host's memory of it each time.
+// Caches what the leases of this process have seen, so that a lock which is taken or changes hands
+// all the time costs only about ten reads and writes of host state per second.
 //
-// Invariants:  what is seen of holders and waiters is written at once, but of a lock that changes
-//              hands all the time ten times a second. Of a lock that was free, its latest token is
-//              written once a second: those of a program's last second may be missing there. The
-//              rest is written when a server has started anew, and once a minute. A waiter may
-//              postpone everything except the token for longer; see take_write().
+// Invariants:  a new observation of a holder that stays is written immediately, and so is every
+//              token of a lock that has waiters or that was not just used. A waiter may postpone
+//              everything except the token for longer; see take_write().
 // Threads:     any.
 #pragma once
 
@@ -23,11 +21,12 @@ class SeenLocks {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // What was seen of the lock with this file, by whatever process of this host; what others saw may
-  // be missing for as long as this one puts off writing.
+  // Returns nothing unless this process has just seen the lock. It does not access any file.
+  [[nodiscard]] std::optional<SeenLock> recall(const std::string& file, Clock::time_point now);
+  // Like recall(), but otherwise reads what the processes of this host have saved.
   [[nodiscard]] std::optional<SeenLock> find(const std::string& file, const HostMemory& memory,
                                              Clock::time_point now);
-  // What of it is to be written now.
+  // Returns what the caller has to write now.
   enum class Due { nothing, token, all };
   [[nodiscard]] Due note(const std::string& file, const SeenLock& seen, Clock::time_point now);
   // A waiter calls this if everything is due. While the lock keeps changing, it returns true only
@@ -37,9 +36,8 @@ class SeenLocks {
 
  private:
   struct Free {
-    SeenLock seen;
-    Clock::time_point written;  // the token
-    Clock::time_point all_written;
+    KnownToken latest;
+    Clock::time_point written;
   };
 
   struct Busy {
@@ -49,7 +47,7 @@ class SeenLocks {
   };
 
   struct Written {
-    SeenLock seen;
+    std::uint64_t round = 0;
     Clock::time_point at;
   };
 

@@ -13,7 +13,7 @@ std::string header(const std::string& clocks) { return std::string(kStateFormat)
 
 std::optional<std::string> read_state_file(const StatePath& file) {
   const auto text = file.read(kStateBytesMax);
-  const std::string head = header(file.host().boot_id());
+  const std::string head = text ? header(file.host().boot_id()) : "";
   if (!text || !text->starts_with(head) || !text->ends_with(kEnd) ||
       text->size() < head.size() + kEnd.size()) {
     return std::nullopt;

@@ -85,13 +85,19 @@ Result<void> replace_unsynced(const fs::path& file, std::string_view text, bool 
   return {};
 }
 
-// Every use of a lock that leaves files behind also writes `seen/LOCK`, so these writes pace the
-// expiry. It also runs after a failed write, because it may free the space that was missing.
+// Every use of a lock that can leave files behind writes or removes `seen/LOCK`, or marks a holder,
+// so these changes pace the expiry.
+void pace_expiry(const fs::path& state_dir, bool is_new_name) {
+  expire_after_write(state_dir, is_new_name, {fs::file_time_type::clock::now(), now().boot});
+}
+
+bool is_seen_file(const fs::path& file) { return file.parent_path().filename() == "seen"; }
+
+// The expiry also runs after a failed write, because it may free the space that was missing.
 Result<void> replace_seen(const fs::path& file, std::string_view text) {
   const bool is_new_name = ::access(file.c_str(), F_OK) != 0;
   auto written = replace_unsynced(file, text, true);
-  expire_after_write(file.parent_path().parent_path(), is_new_name,
-                     {fs::file_time_type::clock::now(), now().boot});
+  pace_expiry(file.parent_path().parent_path(), is_new_name);
   return written;
 }
 
@@ -109,11 +115,9 @@ Result<void> replace_synced(const fs::path& file, std::string_view text) {
   return done;
 }
 
-UniqueFd open_regular(const fs::path& file, int flags) {
-  UniqueFd fd(::open(file.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, S_IRUSR | S_IWUSR));
-  struct stat facts {};
-  const bool regular = ::fstat(fd.get(), &facts) == 0 && S_ISREG(facts.st_mode);
-  return regular ? std::move(fd) : UniqueFd();
+// The result needs no check of its type, because pread() and pwrite() refuse a FIFO or a directory.
+UniqueFd open_table(const fs::path& file, int flags) {
+  return UniqueFd(::open(file.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600));
 }
 
 std::optional<std::string> read_exactly(const UniqueFd& fd, std::uint64_t offset,
@@ -136,7 +140,7 @@ class SystemHostState final : public HostState {
   }
 
   Result<void> replace(const Path& file, std::string_view text, Lifetime lifetime) override {
-    if (lifetime == Lifetime::until_reboot && file.parent_path().filename() == "seen") {
+    if (lifetime == Lifetime::until_reboot && is_seen_file(file)) {
       return replace_seen(file, text);
     }
     return lifetime == Lifetime::permanent
@@ -147,6 +151,9 @@ class SystemHostState final : public HostState {
   void remove(const Path& file) override {
     std::error_code ignored;
     fs::remove(file, ignored);
+    if (is_seen_file(file)) {
+      pace_expiry(file.parent_path().parent_path(), false);
+    }
   }
 
   std::optional<fs::file_time_type> written_at(const Path& file) override {
@@ -167,16 +174,16 @@ class SystemHostState final : public HostState {
 
   std::optional<std::string> read_part(const Path& file, std::uint64_t offset,
                                        std::size_t size) override {
-    return read_exactly(open_regular(file, O_RDONLY), offset, size);
+    return read_exactly(open_table(file, O_RDONLY), offset, size);
   }
 
   void edit_part(const Path& file, std::uint64_t offset, std::size_t size,
                  const PartEditor& edit) override {
-    UniqueFd fd = open_regular(file, O_RDWR);
+    UniqueFd fd = open_table(file, O_RDWR);
     if (fd.get() < 0) {
       std::error_code ignored;
       fs::create_directories(file.parent_path(), ignored);
-      fd = open_regular(file, O_RDWR | O_CREAT);
+      fd = open_table(file, O_RDWR | O_CREAT);
     }
     if (const auto text = edit(read_exactly(fd, offset, size))) {
       static_cast<void>(::pwrite(fd.get(), text->data(), size, static_cast<off_t>(offset)) < 0);
@@ -185,6 +192,7 @@ class SystemHostState final : public HostState {
 
   void mark_holder(const Path& state_dir, const ClientId& client, const WorkPlace& work) override {
     write_holder_mark(state_dir, client, work);
+    pace_expiry(state_dir, false);
   }
 
   void unmark_holder(const Path& state_dir, const ClientId& client) override {

@@ -405,10 +405,11 @@ void LeaseKeeper::on_released(const Released& released) {
 void LeaseKeeper::save_observations(bool may_postpone) {
   Runtime& runtime = request_.runtime;
   const SeenLock seen = request_.driver->seen();
-  const bool one_of_many = seen.first_use && ++*context_->first_uses > kFirstUsesMax;
-  const auto due = one_of_many
-                       ? SeenLocks::Due::token
-                       : request_.engine.seen().note(seen_file_, seen, runtime.steady_now());
+  auto due = request_.engine.seen().note(seen_file_, seen, runtime.steady_now());
+  if (const auto& before = request_.prepared.seen;
+      !seen.has_observations() && (!saved_.empty() || (before && before->has_observations()))) {
+    due = SeenLocks::Due::all;  // This removes the lock's file.
+  }
   const bool postpones = due == SeenLocks::Due::all && may_postpone &&
                          !request_.engine.seen().take_write(seen_file_, seen, runtime.steady_now());
   if (due == SeenLocks::Due::token || (postpones && seen.token.token != FencingToken{})) {

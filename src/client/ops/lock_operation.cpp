@@ -47,11 +47,14 @@ void LockOperation::enter_engine() {
       check_servers();
     }
   });
-  if (memory_ == Memory::ignore) {
-    runtime().post([enter = enter]() mutable { enter(std::nullopt); });
+  const std::string file = key_file_name(name_);
+  const bool ignores = memory_ == Memory::ignore;
+  if (auto recent = ignores ? std::nullopt : engine_.seen().recall(file, runtime().steady_now());
+      recent || ignores) {
+    runtime().post([enter = enter, recent]() mutable { enter(std::move(recent)); });
     return;
   }
-  engine_.with_files([enter, memory = engine_.context().memory, file = key_file_name(name_)] {
+  engine_.with_files([enter, memory = engine_.context().memory, file] {
     return [enter = enter, seen = memory.seen(file)]() mutable { enter(std::move(seen)); };
   });
 }

@@ -4,7 +4,6 @@
 //          files. From then on, it belongs to the event loop.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -20,15 +19,9 @@
 
 namespace dexlock {
 
-// A program that takes more new locks has one for each order or upload, and most never come back.
-// Of their first use only the token is written, which takes no file of its own.
-inline constexpr std::size_t kFirstUsesMax = 100;
-
 struct LeaseContext {
   ClientContext client;
-  std::string who;  // This is who_text() without a command.
-  // This count outlives the context and the connections.
-  std::shared_ptr<std::atomic<std::size_t>> first_uses;
+  std::string who;          // This is who_text() without a command.
   std::string command{};    // Only `dex-lock run` has a command_fingerprint().
   bool takes_turns = true;  // See ignore_turns_on_plain_servers().
 };

@@ -88,8 +88,7 @@ class HostStateAccess : public EngineTest {
     context.paths.host = &watched;
     context.memory = memory_of_servers(context.paths.state(), context.config);
     return {std::make_shared<DrivenEngine>(watched, context, std::move(options)),
-            std::make_shared<LeaseContext>(context, "me",
-                                           std::make_shared<std::atomic<std::size_t>>())};
+            std::make_shared<LeaseContext>(context, "me")};
   }
 
   // Goes through everything that makes a lease read or save something.

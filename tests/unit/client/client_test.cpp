@@ -175,8 +175,9 @@ TEST_F(ClientTest, KeepsTheSightingsOfEachGroup) {
     places.of_client = true;
     return ClientContext::load(places).value().memory;
   };
-  memory_of("a").remember_seen("job", {.group = "aaaa", .round = 7});
-  memory_of("b").remember_seen("job", {.group = "bbbb", .round = 9});
+  const std::vector<TicketSighting> waiter{{ClientId{"w"}, 1, {}}};
+  memory_of("a").remember_seen("job", {.group = "aaaa", .round = 7, .tickets = waiter});
+  memory_of("b").remember_seen("job", {.group = "bbbb", .round = 9, .tickets = waiter});
   EXPECT_EQ(memory_of("a").seen("job").value().round, 7);
 }
 

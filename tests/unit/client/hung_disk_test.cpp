@@ -1,11 +1,11 @@
-// Leases while the disk with the state directory hangs: each rename there waits until it goes on.
+// Leases while the disk with the state directory hangs, so that every write of a token blocks.
 #include <gtest/gtest.h>
-#include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <atomic>
-#include <cstring>
 #include <future>
+#include <string_view>
 #include <thread>
 
 #include "dexlock/lease.hpp"
@@ -19,14 +19,14 @@ std::atomic<int> stuck = 0;
 }  // namespace
 
 // In place of the C library's, for this whole program.
-extern "C" int renameat2(int from_dir, const char* from, int to_dir, const char* to,
-                         unsigned int flags) noexcept {
-  if (std::strstr(to, "/state/seen/") != nullptr) {
+extern "C" ssize_t pwrite(int fd, const void* bytes, std::size_t size, off_t offset) {
+  if (size == 128 && std::string_view(static_cast<const char*>(bytes), size).contains(" known ")) {
     ++stuck;
     hangs.wait(true);
     --stuck;
   }
-  return static_cast<int>(::syscall(SYS_renameat2, from_dir, from, to_dir, to, flags));
+  const iovec part{const_cast<void*>(bytes), size};
+  return ::pwritev(fd, &part, 1, offset);
 }
 
 namespace dexlock::hung_disk_test {

@@ -4,8 +4,9 @@
 
 #include <thread>
 
-#include "client/ops/lock_request.hpp"
+#include "client/config/client_context.hpp"
 #include "dexlock/lease.hpp"
+#include "scratch_directory.hpp"
 #include "store_place.hpp"
 
 namespace dexlock::seen_locks_test {
@@ -23,43 +24,59 @@ SeenLock held_lock() {
   return seen;
 }
 
-TEST(SeenLocks, WritesALockThatIsTakenAgainAndAgainOnlyNowAndThen) {
-  SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::all);
-  EXPECT_EQ(locks.note("a", free_lock(2), {}), SeenLocks::Due::nothing);
-  const auto seen = locks.find("a", HostMemory(kNowhere, ""), {});
-  ASSERT_TRUE(seen);
-  EXPECT_EQ(seen->token.token, FencingToken{2});
-  EXPECT_EQ(locks.note("b", free_lock(1), {}), SeenLocks::Due::all);
-}
-
-TEST(SeenLocks, WritesTheTokenEachSecondAndTheRestEachMinute) {
-  SeenLocks locks;
-  const auto due_at = [&](int ms) {
-    return locks.note("a", free_lock(1),
-                      SeenLocks::Clock::time_point(std::chrono::milliseconds(ms)));
-  };
-  EXPECT_EQ(due_at(0), SeenLocks::Due::all);
-  EXPECT_EQ(due_at(1'000), SeenLocks::Due::token);
-  EXPECT_EQ(due_at(1'999), SeenLocks::Due::nothing);
-  EXPECT_EQ(due_at(60'000), SeenLocks::Due::all);
-}
-
-TEST(SeenLocks, AProgramWithANameForEachOrderLeavesFilesOfTheFirstOnesAndOfThoseThatComeBack) {
-  const StorePlace place;
-  const std::size_t orders = kFirstUsesMax + 10;
-  for (std::size_t order = 1; order <= orders; ++order) {
-    ASSERT_TRUE(Lease::try_acquire({.name = std::to_string(order)}));
-  }
-  const auto again = Lease::try_acquire({.name = std::to_string(orders)});
-  const auto seen = std::filesystem::path(std::getenv("DEXLOCK_STATE")) / "state/seen";
+bool is_eventually(const std::function<bool()>& condition) {
   const auto until = SeenLocks::Clock::now() + std::chrono::minutes(1);
-  while (!exists(seen / std::to_string(orders))) {  // the last that is written
-    ASSERT_LT(SeenLocks::Clock::now(), until);
+  while (!condition() && SeenLocks::Clock::now() < until) {
     std::this_thread::yield();
   }
-  EXPECT_TRUE(exists(seen / std::to_string(kFirstUsesMax)));
-  EXPECT_FALSE(exists(seen / std::to_string(kFirstUsesMax + 1)));
+  return condition();
+}
+
+SeenLocks::Clock::time_point at(int ms) {
+  return SeenLocks::Clock::time_point(std::chrono::milliseconds(ms));
+}
+
+TEST(SeenLocks, WritesTheTokenOfALockInConstantUseTenTimesPerSecond) {
+  SeenLocks locks;
+  EXPECT_EQ(locks.note("a", free_lock(1), at(0)), SeenLocks::Due::token);
+  EXPECT_EQ(locks.note("a", free_lock(2), at(99)), SeenLocks::Due::nothing);
+  EXPECT_EQ(locks.note("b", free_lock(1), at(99)), SeenLocks::Due::token);
+  EXPECT_EQ(locks.recall("a", at(99)).value().token.token, FencingToken{2});
+  EXPECT_FALSE(locks.recall("a", at(100)));
+  EXPECT_EQ(locks.note("a", free_lock(3), at(100)), SeenLocks::Due::token);
+}
+
+TEST(SeenLocks, FindsTheHigherOfItsOwnTokenAndTheSavedOne) {
+  const ScratchDirectory scratch;
+  const HostMemory memory(scratch.path(), "");
+  SeenLocks locks;
+  const auto found = [&] { return locks.find("a", memory, at(1'000)).value().token.token.value; };
+  static_cast<void>(locks.note("a", free_lock(5), at(0)));
+  EXPECT_EQ(found(), 5U) << "the disk is full, or the directory was removed";
+  memory.remember_token("a", free_lock(4).token);
+  EXPECT_EQ(found(), 5U);
+  memory.remember_token("a", free_lock(6).token);
+  EXPECT_EQ(found(), 6U);
+  memory.forget_former();
+  memory.remember_token("a", {.group = "new", .token = {1}});
+  EXPECT_EQ(found(), 1U);
+}
+
+TEST(SeenLocks, ALockHasAFileOnlyUntilItIsSeenFree) {
+  const StorePlace place;
+  const ClientContext context = ClientContext::load().value();
+  const auto file = context.paths.state_dir / "seen/job";
+  auto lease = Lease::try_acquire({.name = "job"}).value();
+  EXPECT_FALSE(exists(file));
+  EXPECT_FALSE(Lease::try_acquire({.name = "job"}));
+  lease.reset();
+  ASSERT_TRUE(Lease::wait_for_background(std::chrono::minutes(1)));
+  EXPECT_TRUE(is_eventually([&] { return exists(file); }));
+
+  ASSERT_TRUE(Lease::try_acquire({.name = "job"}));
+  EXPECT_TRUE(is_eventually([&] { return !exists(file); }));
+  EXPECT_EQ(context.memory.seen("job").value().token.token, FencingToken{2});
+  EXPECT_GT(context.memory.seen("job").value().round, 0U);
 }
 
 TEST(SeenLocks, WritesOfHoldersThatChangeAllTheTimeTenInASecond) {
@@ -89,7 +106,7 @@ TEST(SeenLocks, ReadsOfHoldersThatChangeAllTheTimeTenInASecond) {
 
 TEST(SeenLocks, WritesWhatIsSeenOfHoldersAtOnce) {
   SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::token);
   EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
   EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
 }
