@@ -1,6 +1,6 @@
 #include "client/engine/runtime.hpp"
 
-#include <fmt/format.h>
+#include <fmt/compile.h>
 
 #include <algorithm>
 #include <array>
@@ -80,8 +80,11 @@ ClientId Runtime::new_client_id() {
   for (std::uint64_t last = last_id_time_;
        !last_id_time_.compare_exchange_weak(last, time = std::max(time, last + 1));) {
   }
-  return {fmt::format("{:011x}{:013x}", time & ((std::uint64_t{1} << kTimeBits) - 1),
-                      random_number() >> (64U - kRandomBits))};
+  std::array<char, 24> text{};
+  fmt::format_to(text.data(), FMT_COMPILE("{:011x}{:013x}"),
+                 time & ((std::uint64_t{1} << kTimeBits) - 1),
+                 random_number() >> (64U - kRandomBits));
+  return {std::string_view(text.data(), text.size())};
 }
 
 }  // namespace dexlock

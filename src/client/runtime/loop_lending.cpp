@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
-#include <future>
 #include <optional>
 #include <utility>
 
 #include "net/socket_stream.hpp"
 #include "os/platform/quiet_thread.hpp"
+#include "os/platform/wakeup.hpp"
 
 namespace dexlock {
 namespace {
@@ -30,13 +30,7 @@ class CancellationDisabled {
 struct LoopLending::Call {
   Clock::time_point limit;
   bool is_done = false;  // Only the thread that runs the loop uses this.
-  std::optional<std::promise<void>> may_return{};
-  std::future<void> returns{};
-
-  // This must precede any use of the call by the background thread.
-  void prepare_wait() { returns = may_return.emplace().get_future(); }
-  // The caller may destroy the call before this function has returned.
-  void wake_caller() { std::promise<void>(std::move(*may_return)).set_value(); }
+  Wakeup may_return{};
 };
 
 LoopLending::LoopLending(boost::asio::io_context& loop, Conditions conditions)
@@ -80,20 +74,19 @@ void LoopLending::post(Task task) {
 void LoopLending::wait(const std::function<void(Task done)>& start) {
   Call call{.limit = Clock::now() + conditions_.limit};
   const auto start_call = [&] { start([this, &call] { on_done(call); }); };
+  const CancellationDisabled uncancellable;
   const Loan loan = borrow(call, std::cref(start_call));
   if (loan == Loan::refused) {
-    call.prepare_wait();
     start_call();
   }
   if (loan != Loan::finished) {
-    call.returns.wait();
+    call.may_return.wait();
   }
 }
 
 // An exception from the loop ends the program here, as it does on the background thread.
 LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
   std::optional<AllSignalsBlocked> blocked;
-  const CancellationDisabled uncancellable;
   MutexLock lock(mutex_);
   if (runner_ != Runner::nobody || !conditions_.is_unshared()) {
     return Loan::refused;
@@ -110,9 +103,6 @@ LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
   const bool is_idle =
       call.is_done && run_ready_tasks(call.limit) && Clock::now() < conditions_.next_timer();
   const bool is_done = call.is_done;
-  if (!is_done) {
-    call.prepare_wait();
-  }
   borrowing_ = nullptr;
 
   lock.lock();
@@ -171,7 +161,7 @@ void LoopLending::on_done(Call& call) {
     finished_ = &call;
     loop_.stop();
   } else {
-    call.wake_caller();
+    call.may_return.post();
   }
 }
 
@@ -197,7 +187,7 @@ void LoopLending::pause_after(Call& call) {
     begin_pause();
   }
   lock.unlock();
-  call.wake_caller();
+  call.may_return.post();
   lock.lock();
   while (runner_ != Runner::background) {
     const auto now = Clock::now();
