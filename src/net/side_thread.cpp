@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kLastFiles{500};
 constexpr std::size_t kKeysMax = 4096;
-// After its last task, the thread collects those of put_latest() for this long. A program that takes
-// one lock after another would otherwise pay for waking it each time.
+// After its last task, the thread collects those of put_latest() for this long. A program that
+// takes one lock after another would otherwise pay for waking it each time.
 constexpr std::chrono::milliseconds kCollectingTime{1};
 
 class FileThread final : public boost::asio::execution_context::service {
@@ -67,7 +67,7 @@ void SideThread::put(Task task) {
 }
 
 void SideThread::put_latest(const std::string& key, Task task) {
-  const MutexLock lock(mailbox_->mutex);
+  MutexLock lock(mailbox_->mutex);
   auto& latest = mailbox_->latest;
   if (latest.size() >= kKeysMax && !latest.contains(key)) {
     return;
@@ -80,6 +80,7 @@ void SideThread::put_latest(const std::string& key, Task task) {
       return newest();
     });
     if (!mailbox_->collects) {
+      lock.unlock();
       mailbox_->changed.notify_all();
     }
   }

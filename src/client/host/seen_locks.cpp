@@ -63,12 +63,16 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
     free_.erase(file);
     return note_busy(file, seen, now);
   }
-  if (const auto at = free_.find(file);
-      at != free_.end() && now - at->second.written < kWrittenAgain) {
-    at->second.latest = seen.token;
+  const auto at = free_.find(file);
+  if (at == free_.end()) {
+    put_limited(free_, file, {seen.token, now});
+    return Due::all;  // This removes any file that an earlier boot or version has left.
+  }
+  at->second.latest = seen.token;
+  if (now - at->second.written < kWrittenAgain) {
     return Due::nothing;
   }
-  put_limited(free_, file, {seen.token, now});
+  at->second.written = now;
   return Due::token;
 }
 

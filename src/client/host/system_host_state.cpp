@@ -150,8 +150,7 @@ class SystemHostState final : public HostState {
 
   void remove(const Path& file) override {
     std::error_code ignored;
-    fs::remove(file, ignored);
-    if (is_seen_file(file)) {
+    if (fs::remove(file, ignored) && is_seen_file(file)) {
       pace_expiry(file.parent_path().parent_path(), false);
     }
   }

@@ -38,9 +38,9 @@ SeenLocks::Clock::time_point at(int ms) {
 
 TEST(SeenLocks, WritesTheTokenOfALockInConstantUseTenTimesPerSecond) {
   SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1), at(0)), SeenLocks::Due::token);
+  EXPECT_EQ(locks.note("a", free_lock(1), at(0)), SeenLocks::Due::all);
   EXPECT_EQ(locks.note("a", free_lock(2), at(99)), SeenLocks::Due::nothing);
-  EXPECT_EQ(locks.note("b", free_lock(1), at(99)), SeenLocks::Due::token);
+  EXPECT_EQ(locks.note("b", free_lock(1), at(99)), SeenLocks::Due::all);
   EXPECT_EQ(locks.recall("a", at(99)).value().token.token, FencingToken{2});
   EXPECT_FALSE(locks.recall("a", at(100)));
   EXPECT_EQ(locks.note("a", free_lock(3), at(100)), SeenLocks::Due::token);
@@ -106,7 +106,7 @@ TEST(SeenLocks, ReadsOfHoldersThatChangeAllTheTimeTenInASecond) {
 
 TEST(SeenLocks, WritesWhatIsSeenOfHoldersAtOnce) {
   SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::token);
+  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::all);
   EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
   EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
 }

@@ -213,7 +213,7 @@ TEST_F(StateExpiryTest, RunsWhenAClientSavesItsObservationsAndKeepsTheToken) {
   put("seen/old", seen_text({.group = "g"}));
   memory.remember_token("old", {.group = "g", .token = FencingToken{7}});
   for (const char* lock : {"a", "b", "c"}) {
-    memory.remember_seen(lock, {.group = "g"});
+    memory.remember_seen(lock, parse_seen(observation()).value());
   }
   EXPECT_FALSE(has("seen/old"));
   EXPECT_EQ(memory.seen("old").value().token.token, FencingToken{7});
