@@ -61,3 +61,19 @@ install_on() {
   run -124 on_host fresh dex-lock run --try --of 2 x -- true
   on_host patient dex-lock run --wait 120 --of 2 x -- true
 }
+
+@test "a server with dex-lock notifies a watch of a change by another login" {
+  local line where
+  install_on 1 2 3
+  sshd_stop 3 # Every majority now includes the first server.
+  coproc dex-lock acceptor --stdio "$(server_home 1)/locks" 3>&- 4>&-
+  WAITERS+=($!)
+  read -r -t 120 -u "${COPROC[0]}" line
+  where=${line#*active=}
+  echo "7 watch ${where%% *} x observer" >&"${COPROC[1]}"
+  read -r -t 120 -u "${COPROC[0]}" line
+  [[ $line == "7 "* && $line != *";h="* ]]
+  get-lock x 600 0 20
+  read -r -t 120 -u "${COPROC[0]}" line
+  [[ $line == "7 "*";h="* ]]
+}
