@@ -62,6 +62,14 @@ class Server {
     return fault == nullptr ? std::get<Answer>(reply) : Answer{};
   }
 
+  // Returns the first notification after `action`.
+  Answer watch(const Where& where, const ClientId& client, const std::function<void()>& action) {
+    std::optional<Answer> told;
+    conversation_->watch(where, "k", client, [&](const Answer& answer) { told = answer; });
+    action();
+    return until(told);
+  }
+
   std::size_t requests = 0;
 
  private:
@@ -223,6 +231,16 @@ TEST_F(FilesSessionTickets, TheListingOfAReleaseStopsOnlyAFastVoteThatHonorsTick
   EXPECT_EQ(ask(Fast{.asker = ticket(2), .op = {"a"}, .lists_tickets = true}).verdict,
             Verdict::low);
   EXPECT_EQ(ask(Fast{.asker = ticket(3), .op = {"b"}}).verdict, Verdict::accepted);
+}
+
+TEST_F(FilesSessionTickets, AReleaseOnAnotherConnectionNotifiesTheFirstWaiter) {
+  ask(Post{.ticket = ticket(1)});
+  Server holder(scratch_.path() / "a");
+  const Accept release{
+      .ballot = ballot(2), .value = Record{.count = 1, .op = {"op"}}, .lists_tickets = true};
+  const Answer told = servers_[0].watch(in(old_, holder), ticket(1).claim.client,
+                                        [&] { holder.request(in(old_, holder), "k", release); });
+  EXPECT_EQ(told.state.accepted, ballot(2));
 }
 
 TEST_F(FilesSessionTickets, ARefusedTicketIsNotAFault) {

@@ -168,7 +168,7 @@ TEST_P(ShellStoreDamage, AFullDiskKeepsWhatWas) {
   EXPECT_EQ(store->ask(on('G', "new")), "-");
   EXPECT_EQ(store->ask(on('H', "k 0.0-w1.0 1")), "ok 1.0-w1.1");
   EXPECT_EQ(names_in(lock()), (std::vector<std::string>{"c.0-w1", "p.1.0-w1.1", "t.c"}));
-  EXPECT_EQ(names_in(root_ / "tmp"), std::vector<std::string>{});
+  for (const auto& entry : fs::directory_iterator(root_ / "tmp")) EXPECT_TRUE(entry.is_fifo());
   fs::remove(root_ / "ballast");
   EXPECT_EQ(store->ask(on('C', "k 1.0-w1.1 w2 0 K " + value)), "ok 2.2-w2.0");
 }

@@ -283,6 +283,8 @@ TEST_P(ShellStore, KeepsTickets) {
   EXPECT_EQ(words_of(store->ask(on('L'))).size(), 65U);
   EXPECT_EQ(store->ask(on('H', "k 0.0-w.0 1")), "ok 1.0-w.1");  // clears nothing of these
   EXPECT_EQ(words_of(store->ask(on('L'))).size(), 65U);
+  store->hang_up();
+  EXPECT_EQ(store->receive(), std::nullopt);
   EXPECT_EQ(names_in(root_ / "tmp"), std::vector<std::string>{});
 }
 

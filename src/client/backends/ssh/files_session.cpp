@@ -17,6 +17,7 @@
 #include "client/backends/ssh/rules/content_checksum.hpp"
 #include "client/backends/ssh/rules/refused_tools.hpp"
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "client/backends/ssh/rules/shell_stream.hpp"
 #include "client/backends/ssh/sealed_files_reader.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "net/printable_line.hpp"
@@ -55,10 +56,21 @@ std::optional<std::string> rehearsal_problem(std::string_view result) {
              : std::nullopt;
 }
 
+// Returns the last field of a write. After a promise or an exclusive grant, the next write can
+// remove the old content. Any other value may let the first waiter in, if the waiters were listed.
+std::string_view write_hint(const Request& request) {
+  const auto* accept = std::get_if<Accept>(&request);
+  if (accept == nullptr ||
+      std::ranges::count(accept->value->holders, Mode::exclusive, &Holder::mode) > 0) {
+    return " soon";
+  }
+  return accept->lists_tickets ? " wake" : "";
+}
+
 class FilesSession final : public Conversation {
  public:
   FilesSession(Write write, FilesSessionOptions options)
-      : write_(std::move(write)), options_(std::move(options)), next_(options_.before.last) {
+      : stream_(std::move(write)), options_(std::move(options)), next_(options_.before.last) {
     for (const std::uint32_t number : options_.before.expected) {
       expected_.push_back({number, {}});
     }
@@ -100,20 +112,36 @@ class FilesSession final : public Conversation {
 
   [[nodiscard]] std::uint64_t progress() const override { return progress_; }
 
-  bool on_line(std::string_view line) override {
+  // A notification comes only while the client has a ticket, so the server needs no request.
+  void watch(const Where& where, const std::string& name, const ClientId& client,
+             Link::AnswerHandler handler) override {
+    watches_.insert_or_assign({client.text, name}, Watcher{where, std::move(handler)});
+  }
+
+  void unwatch(const std::string& name, const ClientId& client) override {
+    watches_.erase({client.text, name});
+  }
+
+  bool on_line(std::string_view received) override {
+    const std::string text = stream_.receive(received);
+    const std::string_view line = text;
+    if (line.starts_with(kWakeLine)) {
+      wake(text.substr(kWakeLine.size()));
+      return true;
+    }
     const auto blank = line.find(' ');
     const auto number = parse_number(line.substr(0, blank), kNumberMax);
-    if (!number || blank == std::string_view::npos || expected_.empty() ||
-        expected_.front().number != *number) {
+    const auto expected = std::ranges::find(expected_, number.value_or(0), &Expected::number);
+    if (blank == std::string_view::npos || expected == expected_.end()) {
       return false;
     }
     const std::string_view result = line.substr(blank + 1);
-    const Handler handler = expected_.front().handler;
+    const Handler handler = expected->handler;
     const bool more = result.starts_with("k ") || result.starts_with("v ");
     if (more) {  // Another lock follows, or the end.
       ++progress_;
     } else {
-      expected_.pop_front();
+      expected_.erase(expected);
     }
     greeting_holds_ &= !result.starts_with("! sealed") && !result.starts_with("! gone");
     if (handler) {
@@ -157,6 +185,24 @@ class FilesSession final : public Conversation {
     Handler handler;
   };
 
+  struct Watcher {
+    Where where;
+    Link::AnswerHandler handler;
+  };
+
+  void wake(const std::string& client) {
+    for (auto at = watches_.lower_bound({client, ""});
+         at != watches_.end() && at->first.first == client; ++at) {
+      request(at->second.where, at->first.second, Read{}, [this, key = at->first](Reply&& reply) {
+        const auto* answer = std::get_if<Answer>(&reply);
+        if (const auto watcher = watches_.find(key);
+            answer != nullptr && watcher != watches_.end()) {
+          Link::AnswerHandler(watcher->second.handler)(*answer);  // It may end the watch.
+        }
+      });
+    }
+  }
+
   // The process before on this connection saw its state like that: what asks for a change by that
   // is refused by the server if it is another by now.
   void recall(const Where& where, const std::string& name, ShellAcceptor& acceptor) const {
@@ -170,7 +216,7 @@ class FilesSession final : public Conversation {
   void send(const std::string& line, Handler handler) {
     next_ = next_ == kNumberMax ? 1 : next_ + 1;
     expected_.push_back({next_, std::move(handler)});
-    write_(std::to_string(next_) + ' ' + line);
+    stream_.send(std::to_string(next_) + ' ' + line);
   }
 
   // What few connections need is sent when it is needed.
@@ -290,7 +336,11 @@ class FilesSession final : public Conversation {
       }
     };
     teach(tickets_lesson);
-    send(output->line.value_or(""), on_result);
+    posted_on_ = place.key;
+    // The next waiter may be able to share the lock with this one.
+    const auto& [ticket, remove, connected] = std::get<Post>(request);
+    const bool wakes = remove && ticket.claim.mode != Mode::exclusive;
+    send(output->line.value_or("") + (wakes ? " wake" : ""), on_result);
     send("G " + where_text(place.where) + ' ' + place.key,
          [on_result, output, handler = std::move(handler)](std::string_view result) {
            on_result(result);
@@ -304,7 +354,8 @@ class FilesSession final : public Conversation {
     ShellAcceptor::Output output = lock.acceptor->start(request);
     if (output.line && asks_for_tickets(request)) {
       teach(tickets_lesson);
-      send("L " + where_text(lock.acceptor->where()) + ' ' + lock.acceptor->key(),
+      send("L " + where_text(lock.acceptor->where()) + ' ' + lock.acceptor->key() +
+               (lock.acceptor->key() == posted_on_ ? " 1" : ""),
            [this, id](std::string_view result) { locks_.at(id).acceptor->on_tickets(result); });
     }
     advance(id, lock, std::move(output));
@@ -314,6 +365,7 @@ class FilesSession final : public Conversation {
     if (output.line) {
       if (output.line->starts_with("C ")) {
         teach(create_lesson);
+        *output.line += write_hint(lock.waiting.front().request);
       }
       send(*output.line, [this, id](std::string_view result) {
         Lock& same = locks_.at(id);
@@ -567,7 +619,7 @@ class FilesSession final : public Conversation {
                 options_.server + ": its store cannot join the group (" + why + ")");
   }
 
-  Write write_;
+  ShellStream stream_;
   FilesSessionOptions options_;
   std::uint32_t next_;
   std::uint64_t progress_ = 0;
@@ -575,6 +627,8 @@ class FilesSession final : public Conversation {
   std::deque<Expected> expected_;     // without a handler: of another process
   std::uint32_t evicted_writes_ = 0;  // No content file may ever get the name of an earlier one.
   std::set<Lesson> taught_;
+  std::string posted_on_;  // This is the key of the latest ticket.
+  std::map<std::pair<std::string, std::string>, Watcher> watches_;  // by client and lock name
   std::vector<std::string> listed_;    // This has all names while their pages are being read.
   std::map<std::string, Lock> locks_;  // WHERE|NAME
   std::string latest_;                 // of them

@@ -20,6 +20,7 @@ change_group() {
   test ${#where} -le 64 && same_store || return;
   case $verb in F) propose;; A) activate;; E) enter;; R) tell_sealed;; O) load;; B) begin; mark_idle;; esac; };
 
+same_store() { read_line "$dir/incarnation"; test "$line" = "$incarnation" || absent; };
 twice() { echo "$1" && echo "$1"; };          # The copy lets read_proposed detect damage.
 stands() { read_proposed && test "$group $epoch" = "$where $key"; };
 tell_proposed() {

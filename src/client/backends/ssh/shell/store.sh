@@ -146,6 +146,9 @@ reply() {
   test -z "$mount" || is_mounted || exit 1    # The boot ID of this connection is out of date.
   case $answer in =) echo "$id = $pointer $name $value";; *) echo "$id $answer";; esac
   test "$answer" != '! sync' || exit 1; }
+finish() {                                    # Replies, and then does what can wait.  $1 is passed to clean.
+  reply; case $hint$answer in wakeok*) wake_first;; soon*) set -- "${1:-remove_many}";; esac
+  case $after_reply$answer in clean=|cleanok*) clean "${1-}";; esac; }
 absent() { answer='! gone'; test ! -d "$dir/sealed.$where" || answer='! sealed'; return 1; }
 fault() { if test -d "$2"; then answer="! $1"; return 1; else absent; fi; }
 is_closed() { case ${staging##*/} in *.closed.*) ;; *) return 1;; esac; }
@@ -155,7 +158,6 @@ closed() { file=$dir/tmp; if find_floor && is_closed; then file=$dir/floor/text;
 full() { test "$blocked" != "$id" || { answer='! mutex'; return 1; }; fault "write $(cd "$1" && test ! -w . && mkdir .w 2>&1 && rm -r .w)" "$1"; }
 sync_moved() { flush "$@" || fault sync "$1"; }                        # $1: a directory that only sealing moves
 sync_shared() { flush "$@" || test ! -e "$1" || { answer='! sync'; return 1; }; }  # $1: others may have removed it
-same_store() { read_line "$dir/incarnation"; test "$line" = "$incarnation" || absent; }
 is_word() { case $1 in ''|-*|*[!!-~]*|*[\\\"\']*) return 1;; esac; }
 is_pointer() {                                # VERSION.CONTENT.BEATS, the version of at most 18 digits
   case $1 in *[!a-z0-9_.-]*|*.*.*.*) return 1;; ?*.?*-?*.?*) ;; *) return 1;; esac
@@ -204,9 +206,9 @@ mark() {
     tries=$((tries + 1)); test $tries -le 20 || full "$lock" || return; done; }
 
 # Removes content that can never become current: $pointer was current, and versions only grow.  They start again after
-# the lock has been pruned, so the listing must still show that pointer.
+# the lock has been pruned, so the listing must still show that pointer.  $1 is a function to call instead of rm.
 clean() {
-  set +f; set -- "$lock"/*; set -f; current=
+  remove=${1:-rm -rf}; set +f; set -- "$lock"/*; set -f; current=
   for file do shift; part=${file##*/}; case $part in
     p."$pointer") current=1; continue;;
     c."$content") continue;;
@@ -214,7 +216,7 @@ clean() {
       test "$part" -le "$version" || continue;;
     [0-9]*) ;;                                # a create that lost
     *) continue;; esac; set -- ${1+"$@"} "$file"; done
-  test $# = 0 || test -z "$current" || rm -rf "$@"; }
+  test $# = 0 || test -z "$current" || $remove "$@"; }
 
 # Moves the pointer from $old to $1, whose content is $2: the rename decides.  Some shells count with only 32 bits.
 swap() {
@@ -236,29 +238,28 @@ is_valid() {
   case $verb in
   C) is_valid_content;;
   H) beats=$field2; case $beats in *[!0-9_]*) return 1;; esac; test ${#beats} -le 180;;
-  T) owner=$field1 ticket=$field2; case $owner in *[!a-z0-9_-]*) return 1;; esac
-    test ${#owner} -le 64 && test ${#ticket} -le 800 && { test "$ticket" = - || is_word "$ticket"; };;
   esac; }
 
 set +f; set -- "$dir"/tmp/[0-9]* "$dir"/proposed/[0-9]* "$dir"/floor/*/[0-9]*; set -f  # what dead connections left unpublished
 has kill && for file do pid=${file##*/}; pid=${pid%%.*}; case $pid in *[!0-9]*) ;;
   *) kill -0 "$pid" || { new_temp; mv -f "$file" "$temp" && rm -rf "$temp"; };; esac; done  # moved away first
 
-while read -r id verb where key field1 field2 field3 field4 field5 rest; do
+staged=; while read -r id verb where key field1 field2 field3 field4 field5 rest; do
   all=$where$key$field1$field2$field3$field4$field5$rest; test ${#all} -le 16384 || verb=
   case $id in ''|*[!0-9]*|??????????*) id=0 verb=;; esac
+  last_verb=$verb hint=; test "$verb" != c || verb=C staged="$staged "
   # shellcheck disable=SC2086  # counts the fields: no globbing (set -f), split at blanks only
   set -- $where $key $field1 $field2 $field3 $field4 $field5 ${rest:+more}
-  case $verb$# in G2|Q[23]|D2|C7|H4|T4|L2|[KV]1|X2|F3|A2|N0|S0|W0|[ABEFOPRU]?) ;; *) echo "$id ?"; continue;; esac
+  case $verb$#$rest in [GDX]2|[LQ][23]|C7|C8wake|C8soon|H4|T[45]|[KV]1|[NSW]0|[ABEFOPRU][0-9]*) ;; *) echo "$id ?"; continue;; esac
   lock=$dir/$where/$key after_reply=; if is_valid && may_vote; then
     case $verb in [GDCHTLQ]) look;; esac
     case $verb$answer in
     D=) sync_moved "$lock" "$dir/$where" && mark;;
-    C=) test "$old" != "$pointer" || update;;
+    C=) test "$old" != "$pointer" || update ${staged:+stage};;
     C-*) test "$old" != "$answer" || create;;
     H=) test "$old" != "$pointer" || swap "$((version + 1)).$content.$beats" "$content";;
     Q=) tell_quiet;; T=) post_ticket;; L=) list_tickets;; K*) list_keys;; N*) answer=ok;; S*) tell_facts;;
     W*) try_write;; V*) find_floor && answer="= -$floor";; U*) prune;;
     P*) eval "$where $key $field1 $field2 $field3 $field4 $field5 $rest"; answer=ok;;
     [ABEFORX]*) change_group;; esac; fi
-  reply; case $after_reply$answer in clean=|cleanok*) clean;; esac; done
+  test -z "$answer" || finish; test "$last_verb" = c || test -z "$staged" || commit; done
