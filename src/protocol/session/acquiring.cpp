@@ -126,7 +126,10 @@ NextStep Acquiring::begin(SessionStep& step, Attempts& attempts, Contender& cont
     step.output.save = true;
     waiter_.post(step, attempts, contender, history, place.come_back(step.now));
   }
-  retries_ = contender.setup().job.empty();  // A job reads first, because it may already be done.
+  // A job reads first, because it may already be done. So does a client that has seen others take
+  // turns, because its prepare would only disturb the first of them.
+  retries_ =
+      contender.setup().job.empty() && (!contender.polls_in_turn() || place.sightings().empty());
   return attempt(step, attempts, contender, history);
 }
 

@@ -147,7 +147,11 @@ void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& 
       needs_position || (contender.setup().waiting_max && !place.has_ticket());
   if (keeps_ticket(contender)) {
     // The reply to a post has the ticket's position.
+    const bool is_new = !place.has_ticket();
     const auto refresh = place.keep_ticket(step.now);
+    if (is_new && contender.rank() > 0) {  // Its latest attempt has listed the tickets.
+      turns_.on_listed(contender, step.now);
+    }
     post(step, attempts, contender, history, refresh || !needs_position ? refresh : place.repeat());
   }
   sleeps_ = is_far_back(contender);

@@ -46,6 +46,20 @@ TEST_F(PlainTurns, ABusyWorkerGoesBehindTheWaiters) {
   expect_turns(holder, add_waiters(5));
 }
 
+TEST_F(PlainTurns, AWorkerThatHasSeenWaitersSendsNoPrepareBehindThem) {
+  LeaseRequest& holder = hold(options);
+  const auto waiters = add_waiters(2);
+  ASSERT_TRUE(holder.lease->release(1s));
+  LeaseRequest& worker = await(*waiters.front());
+  waiters.back()->process.kill();  // The lock then stays free.
+  advance(100ms);
+  ASSERT_TRUE(worker.lease->release(1s));
+  const std::uint64_t promises = sim.counts.of(Seen::promises);
+  request(worker.process, options);
+  advance(1s);
+  EXPECT_EQ(sim.counts.of(Seen::promises), promises);
+}
+
 TEST_F(PlainTurns, AMixedGroupDoesNotWaitForItsHungPlainServer) {
   servers = start_servers(2);
   servers.insert(servers.begin(), &sim.add_server(ServerType::ssh));
