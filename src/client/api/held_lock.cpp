@@ -147,6 +147,9 @@ class HeldLock final : public AsyncLease {
   void note_outcome(const JobOutcome& outcome) override {
     post([outcome](LeaseKeeper& keeper) { keeper.note_outcome(outcome); });
   }
+  void amend_on_release(const Alter& amendment) override {
+    post([amendment](LeaseKeeper& keeper) { keeper.amend_on_release(amendment); });
+  }
 
   std::map<std::string, std::uint64_t> tokens() const override { return {{name_, token()}}; }
   std::uint64_t token() const override { return facts_->token().value; }

@@ -58,6 +58,7 @@ class LockDriver final : private GroupFollower {
   void lengthen() { carry_out(session_.lengthen(input_time())); }
   void set_waiting_max(std::optional<std::size_t> limit) { session_.set_waiting_max(limit); }
   void set_outcome(JobOutcome outcome) { session_.set_outcome(std::move(outcome)); }
+  void amend_on_release(Alter amendment) { session_.amend_on_release(std::move(amendment)); }
   void release();
   void finish();  // as Session::finish()
   void hand_over(std::optional<ClientId> heir) {

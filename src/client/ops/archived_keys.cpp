@@ -199,18 +199,13 @@ Result<void> write_records(EngineHandle& handle, std::vector<RecordWrite> writes
 Result<ForgottenJobs> reset_finished_keys(EngineHandle& handle, const std::string& lock,
                                           const std::string& key) {
   ResetInLock reset;
-  LockEditor editor(handle.engine(), lock);
-  TRY(handle.result_of<std::vector<LockHolder>>([&](auto done) { editor.view(done); }));
-  // The change would be declined, but proposing it would create a lock with a mistyped name.
-  if (editor.is_unused()) {
-    return reset.forgotten;
-  }
   const Alter alter{
       .change = [&](const Record& base,
                     const ReleaseSpec& as) { return reset_in_lock(base, as, key, reset); },
       .opens = true};
-  TRY_ASSIGN(const auto outcome,
-             handle.result_of<AmendOutcome>([&](auto done) { editor.amend(alter, done); }));
+  TRY_ASSIGN(const auto outcome, handle.run<AmendOutcome>([&](Engine& engine, auto done) {
+    return start_amend_if_used(engine, lock, alter, std::move(done));
+  }));
   if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
     if (declined->declined == Declined::used_up) {
       return fail(Errc::bad_argument,

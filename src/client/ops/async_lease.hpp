@@ -19,6 +19,8 @@
 
 namespace dexlock {
 
+struct Alter;
+
 class AsyncLease : public Lease {
  public:
   virtual void start_release(TimeLimit limit, Completion<void> done) = 0;
@@ -34,6 +36,8 @@ class AsyncLease : public Lease {
   [[nodiscard]] virtual bool runs_other_command() const { return false; }
   virtual void note_job_done() {}  // The release then records the job as done.
   virtual void note_outcome(const JobOutcome& outcome) = 0;
+  // Only a lease on a single lock supports this. See Session::amend_on_release().
+  virtual void amend_on_release(const Alter& /*amendment*/) {}
   // Destroys `object` together with the lease. A later call replaces it.
   void attach(std::shared_ptr<void> object) { attached_ = std::move(object); }
 

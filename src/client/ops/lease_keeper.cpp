@@ -47,6 +47,12 @@ void LeaseKeeper::note_outcome(JobOutcome outcome) {
   }
 }
 
+void LeaseKeeper::amend_on_release(Alter amendment) {
+  if (request_.phase == RequestPhase::holding) {
+    request_.driver->amend_on_release(std::move(amendment));
+  }
+}
+
 void LeaseKeeper::release(TimeLimit limit, bool job_done, Completion<void> done) {
   if (release_.add_caller(limit, std::move(done))) {
     give_up();

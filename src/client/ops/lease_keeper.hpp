@@ -29,6 +29,7 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
 
   void acquire(Completion<void> done);
   void note_outcome(JobOutcome outcome);
+  void amend_on_release(Alter amendment);
   // Also withdraws a request that has failed. With `job_done`, it records the job as done.
   void release(TimeLimit limit, bool job_done, Completion<void> done);
   // The engine finishes a release that has not been confirmed yet.

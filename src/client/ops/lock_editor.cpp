@@ -52,23 +52,38 @@ bool LockEditor::is_unused() {
                                 majority(cluster().size()));
 }
 
+// Until a value has been sent, an outage ends the request as it would end a view.
 void LockEditor::amend(Amendment amendment, Completion<AmendOutcome> done) {
-  if (!has_viewed_) {
+  if (!has_viewed_ && !std::holds_alternative<Alter>(amendment)) {
     view([this, amendment = std::move(amendment), done = std::move(done)](const auto& holders) {
-      if (holders) {
-        amend(amendment, done);
-      } else {
-        done(std::unexpected(holders.error()));
-      }
+      holders ? amend(amendment, done) : done(std::unexpected(holders.error()));
     });
     return;
   }
   amended_.reset();
+  const auto begin = [this, amendment = std::move(amendment)] {
+    (has_viewed_ ? *driver() : drive_as_bystander()).amend(amendment);
+  };
+  const auto on_event = [this](const Event& event) { on_amend_event(event); };
+  const auto report = [this, done = std::move(done)](bool) { done(amend_result()); };
   run_step({.limit = kAmendLimit,
-            .begin = [this, amendment = std::move(amendment)] { driver()->amend(amendment); },
-            .on_event = [this](const Event& event) { on_amend_event(event); },
-            .ends_if_refused = true},
-           [this, done = std::move(done)](bool) { done(amend_result()); });
+            .begin = begin,
+            .on_event = on_event,
+            .ends_if_hopeless = !has_viewed_,
+            .ends_if_refused = true,
+            .awaits_slow_servers = has_viewed_ ? Nanoseconds() : kSlowLoginLimit},
+           [this, on_event, report](bool ended) {
+             if (has_viewed_ || amended_ || error() || !may_be_amended()) {
+               report(ended);
+             } else {
+               run_step({.limit = kAmendLimit, .on_event = on_event, .ends_if_refused = true},
+                        report);
+             }
+           });
+}
+
+bool LockEditor::may_be_amended() const {
+  return driver() != nullptr && driver()->session().may_be_amended();
 }
 
 void LockEditor::on_amend_event(const Event& event) {
@@ -85,11 +100,13 @@ void LockEditor::on_amend_event(const Event& event) {
 
 Result<AmendOutcome> LockEditor::amend_result() {
   if (amended_ && !error()) {
+    if (!std::exchange(has_viewed_, true)) {
+      remember_seen();
+    }
     return std::move(*amended_);
   }
   Error cause = failure();
-  const bool is_denied = must_correct(cause.code) && !driver()->has_had_access();
-  if (!error() && !is_denied && driver()->session().may_be_amended()) {
+  if (!error() && may_be_amended() && (!must_correct(cause.code) || driver()->has_had_access())) {
     cause = {Errc::outcome_unknown,
              "the change may or may not have been applied; check with show-lock, or run the "
              "command again | " +
@@ -176,6 +193,21 @@ OperationHandle start_amend(Engine& engine, std::string name, Amendment amendmen
                             Completion<AmendOutcome> done) {
   auto editor = std::make_unique<LockEditor>(engine, std::move(name));
   editor->amend(std::move(amendment), std::move(done));
+  return editor;
+}
+
+OperationHandle start_amend_if_used(Engine& engine, std::string name, Alter amendment,
+                                    Completion<AmendOutcome> done) {
+  auto editor = std::make_unique<LockEditor>(engine, std::move(name));
+  editor->view([&editor = *editor, amendment, done](const auto& holders) {
+    if (!holders) {
+      done(std::unexpected(holders.error()));
+    } else if (editor.is_unused()) {
+      done(NotAmended{Declined::not_held, {}});
+    } else {
+      editor.amend(amendment, done);
+    }
+  });
   return editor;
 }
 

@@ -28,13 +28,14 @@ class LockEditor final : public LockOperation {
   void view(Completion<std::vector<LockHolder>> done);
   // Returns true if the view has shown that a majority stores nothing for this name.
   [[nodiscard]] bool is_unused();
-  // Views the lock first if necessary, so that an outage is not reported as an unknown outcome.
+  // Views the lock first if necessary. An Alter needs no view, because it uses only the record.
   void amend(Amendment amendment, Completion<AmendOutcome> done);
   // Waits until a frozen lock has no holders, and evicts the dead ones.
   void drain(std::chrono::milliseconds limit, OnWait on_wait, Completion<ChangeOutcome> done);
 
  private:
   void on_amend_event(const Event& event);
+  [[nodiscard]] bool may_be_amended() const;
   [[nodiscard]] Result<AmendOutcome> amend_result();
   void on_drain_event(const Event& event, const OnWait& on_wait);
   [[nodiscard]] Result<ChangeOutcome> drain_result(bool drained);
@@ -50,6 +51,9 @@ class LockEditor final : public LockOperation {
 // Each of these makes one request with a new editor.
 [[nodiscard]] OperationHandle start_amend(Engine& engine, std::string name, Amendment amendment,
                                           Completion<AmendOutcome> done);
+// This declines with not_held if the lock is unused, so that a mistyped name creates no lock.
+[[nodiscard]] OperationHandle start_amend_if_used(Engine& engine, std::string name, Alter amendment,
+                                                  Completion<AmendOutcome> done);
 [[nodiscard]] OperationHandle start_drain(Engine& engine, std::string name,
                                           std::chrono::milliseconds limit,
                                           LockEditor::OnWait on_wait,

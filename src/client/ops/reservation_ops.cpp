@@ -28,6 +28,7 @@ using std::chrono::milliseconds;
 
 // A client that dies between the grant and the release blocks the lock for this long.
 constexpr milliseconds kReserveLease{10'000};
+constexpr TimeLimit kReserveWriteLimit = TimeLimit::at_least(kReserveLease);
 constexpr milliseconds kReserveRetry{100};
 constexpr milliseconds kReserveWatchPoll{1'000};
 constexpr std::string_view kReserveCommand = "reserve";
@@ -87,6 +88,13 @@ const Reservation* stamped_by_rival(const Record& record, const Reservation& wan
                         stamp_in(stored->note) != stamp_in(wanted.note);
   return is_rival ? &*stored : nullptr;
 }
+
+// What has become of a reservation that the release of a lease writes.
+struct ReleaseWrite {
+  AmendOutcome latest = NotAmended{Declined::not_held, {}};  // A release ends with this proposal.
+  bool was_proposed = false;
+  bool is_over = false;  // The engine may continue the release, but must not reserve the lock.
+};
 
 class Reserve final : public AsyncOperation {
  public:
@@ -166,7 +174,7 @@ class Reserve final : public AsyncOperation {
     if (runtime_.steady_now() < room_at_) {
       retry_.set_after(kReserveWatchPoll);
     } else if (own != records.end()) {
-      write(request_.names[static_cast<std::size_t>(own - records.begin())], std::nullopt);
+      extend(request_.names[static_cast<std::size_t>(own - records.begin())]);
     } else if (const auto rival = rival_lock(records)) {
       // Of two calls that both have a lease, the one with the higher name gives it back.
       const auto retry = [this] { retry_.set_after(kReserveRetry); };
@@ -259,10 +267,6 @@ class Reserve final : public AsyncOperation {
     }
   }
 
-  void write_under_lease() {
-    write(lease_->tokens().begin()->first, FencingToken{lease_->token()});
-  }
-
   [[nodiscard]] Reservation wanted_now() const {
     const Claim claim = claim_of({}, options_.sharing);
     const WallTime now = wall_time_of(runtime_);
@@ -283,19 +287,59 @@ class Reserve final : public AsyncOperation {
   }
 
   // After not_held, the call reads the lock again, and so finds a rival's stamp.
-  void write(const std::string& name, std::optional<FencingToken> token) {
-    const auto change = [wanted = wanted_now(), token, prefix = request_.rules.rival_stamp,
-                         outlasted = has_outlasted_stamp_ ? stamped_ : std::nullopt, watch = watch_,
-                         now = runtime_.now()](const Record& base, const ReleaseSpec& spec) {
+  [[nodiscard]] Alter reserving(std::optional<FencingToken> token) const {
+    return {[wanted = wanted_now(), token, prefix = request_.rules.rival_stamp,
+             outlasted = has_outlasted_stamp_ ? stamped_ : std::nullopt, watch = watch_,
+             now = runtime_.now()](const Record& base, const ReleaseSpec& spec) {
       const Reservation* rival = stamped_by_rival(base, wanted, prefix);
       return rival != nullptr && *rival != outlasted
                  ? Change::decline(Declined::not_held)
                  : reserve(watch.without_lapsed(base, wanted.key, spec.now, now), wanted, token,
                            spec);
-    };
+    }};
+  }
+
+  void extend(const std::string& name) {
     step_ = start_amend(
-        engine_, name, Alter{.change = change},
+        engine_, name, reserving(std::nullopt),
         [this, name](const Result<AmendOutcome>& outcome) { on_written(name, outcome); });
+  }
+
+  // Only the change that ends the hold adds the reservation, so it takes effect at most once.
+  void write_under_lease() {
+    const FencingToken token{lease_->token()};
+    const auto write = std::make_shared<ReleaseWrite>();
+    lease_->amend_on_release(
+        {[write, token, alter = reserving(token)](const Record& base, const ReleaseSpec& spec) {
+          Change change = write->is_over || base.find(token) == nullptr
+                              ? Change::decline(Declined::not_held)
+                              : alter.change(base, spec);
+          write->latest =
+              change.next ? AmendOutcome(Amended{*change.next}) : NotAmended{change.declined, base};
+          write->was_proposed = write->was_proposed || change.next;
+          return change;
+        }});
+    lease_->start_release(kReserveWriteLimit,
+                          alive_.only([this, write, token](const Result<void>& released) {
+                            on_released(*write, token, released);
+                          }));
+  }
+
+  // If the last proposal no longer found the hold, an earlier one may have been chosen.
+  void on_released(ReleaseWrite& write, FencingToken token, const Result<void>& released) {
+    write.is_over = true;
+    const std::string name = std::exchange(lease_, nullptr)->tokens().begin()->first;
+    const auto* declined = std::get_if<NotAmended>(&write.latest);
+    const bool is_decided =
+        released && (declined == nullptr || declined->record.find(token) != nullptr);
+    may_exist_ = may_exist_ || (write.was_proposed && !is_decided);
+    if (is_decided) {
+      on_written(name, write.latest);
+    } else if (released || released.error().code == Errc::lease_lost) {
+      search();
+    } else {
+      fail_or_retry(released.error());
+    }
   }
 
   void on_written(const std::string& name, const Result<AmendOutcome>& outcome) {

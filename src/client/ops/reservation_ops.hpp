@@ -1,5 +1,5 @@
-// Makes and ends reservations. A new reservation is written under a short ordinary lease, so it
-// waits in the queue and takes over from a dead holder like any other client.
+// Makes and ends reservations. The release of a short ordinary lease writes a new reservation, so
+// the call waits in the queue and takes over from a dead holder like any other client.
 //
 // Threads: the event loop's.
 #pragma once

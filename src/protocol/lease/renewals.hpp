@@ -48,6 +48,8 @@ class Renewals {
   [[nodiscard]] Beat* find(std::uint32_t attempt);
   // The newest heartbeat, if `server` has not acknowledged it.
   [[nodiscard]] const Beat* missed_by(std::size_t server) const;
+  // Returns true if no majority has acknowledged the newest heartbeat yet.
+  [[nodiscard]] bool awaits_majority() const { return !beats_.empty() && !beats_.back().settled; }
   // Returns `renewed` and `failed` at most once each for a heartbeat.
   [[nodiscard]] Progress heard(Beat& beat, std::size_t server, Sign sign);
 

@@ -75,6 +75,7 @@ void GrantHistory::forget_token() {
   token_ = FencingToken{};
   done_.reset();
   outcome_.reset();
+  amendment_.reset();
 }
 
 }  // namespace dexlock

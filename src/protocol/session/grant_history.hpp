@@ -11,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "protocol/session/amendment.hpp"
 #include "protocol/session/saved.hpp"
 #include "protocol/session/session_events.hpp"
 
@@ -57,8 +58,10 @@ class GrantHistory {
   // The next release stores these results.
   void set_done(DoneJob job) { done_ = std::move(job); }
   void set_outcome(JobOutcome outcome) { outcome_ = std::move(outcome); }
+  void set_amendment(Alter amendment) { amendment_ = std::move(amendment); }
   [[nodiscard]] const std::optional<DoneJob>& done() const { return done_; }
   [[nodiscard]] const std::optional<JobOutcome>& outcome() const { return outcome_; }
+  [[nodiscard]] const std::optional<Alter>& amendment() const { return amendment_; }
 
  private:
   // A delayed or repeated ticket or fast request can list the client even after its release.
@@ -76,6 +79,7 @@ class GrantHistory {
   Value record_;
   std::optional<DoneJob> done_;
   std::optional<JobOutcome> outcome_;
+  std::optional<Alter> amendment_;
 };
 
 }  // namespace dexlock

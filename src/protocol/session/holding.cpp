@@ -241,8 +241,13 @@ NextStep Holding::propose_write(SessionStep& step, Attempts& attempts, const Con
                     const Record& base, const auto&) {
     return write ? write->change(base, client, token, write->op) : confirm(base, client, token);
   };
+  // A saved promise may carry only the plain release, and a later value has superseded any promise.
+  const State* newest = contender.view().newest();
+  const bool uses_promise = write_ && !write_->lengthens && !saves_promises(contender.setup()) &&
+                            (newest == nullptr || newest->accepted <= history.ballot());
   return Propose{
-      Operation{.change = std::move(change), .want_sticky = contender.setup().sticky_promises}};
+      Operation{.change = std::move(change), .want_sticky = contender.setup().sticky_promises},
+      uses_promise ? PromiseUse::own : PromiseUse::none};
 }
 
 NextStep Holding::hand_over(SessionStep& step, Attempts& attempts, const Contender& contender,
@@ -323,14 +328,17 @@ NextStep Holding::on_written(SessionStep& step, Attempts& attempts, Contender& c
   attempts.reset_backoff();
   attempts.next_ballot().keep(chosen.sticky);
   history.on_confirmed(chosen);
+  step.output.save = true;
+  bool renews = renewals_.awaits_majority();  // That heartbeat may have needed this write.
   if (write_ && write_->op == chosen.value->op) {
     if (write_->lengthens) {  // As with a grant, no client saw this entry before it was sent.
       renewals_.lengthen(chosen.value->find(history.token())->terms.lease, chosen.sent);
+      renews = true;
     }
     write_.reset();
     step.report(Stored{});
   }
-  NextStep next = renew(step, attempts, contender, history);
+  NextStep next = renews ? renew(step, attempts, contender, history) : Stay{};
   if (std::holds_alternative<Stay>(next) && write_) {  // It was requested during this proposal.
     return propose_write(step, attempts, contender, history);
   }

@@ -82,6 +82,13 @@ auto release_to_trusted(const PlaceInLine& place) {
   };
 }
 
+ChangeFunction after_amendment(Alter amendment, ReleaseSpec spec, ChangeFunction release) {
+  return [amendment = std::move(amendment), spec = std::move(spec), release = std::move(release)](
+             const Record& base, const std::vector<Ticket>& queue) {
+    return release(amendment.change(base, spec).next.value_or(base), queue);
+  };
+}
+
 struct ReleasePlan {
   PromiseUse promise = PromiseUse::none;
   bool is_plain = false;
@@ -94,7 +101,7 @@ ReleasePlan plan_release(const Attempts& attempts, const Contender& contender,
                          const GrantHistory& history) {
   const NextBallot& next_ballot = attempts.next_ballot();
   const SessionSetup& setup = contender.setup();
-  const bool stores_result = history.done() || history.outcome();
+  const bool stores_result = history.done() || history.outcome() || history.amendment();
   const bool may_be_plain =
       !setup.fences && !stores_result && next_ballot.for_plain_release(history.token()) != nullptr;
   if (may_be_plain && next_ballot.peek(PromiseUse::restored) != nullptr) {
@@ -235,6 +242,10 @@ NextStep Releasing::propose(Instant now, Attempts& attempts, const Contender& co
     operation.change =
         with_waiters(release_to_trusted(contender.place()), release_spec(contender, history, op),
                      contender.place().departed(now));
+  }
+  if (history.amendment()) {
+    operation.change = after_amendment(*history.amendment(), release_spec(contender, history, op),
+                                       std::move(operation.change));
   }
   if (evidence_) {
     evidence_->expect(op);

@@ -72,6 +72,8 @@ class Session {
   [[nodiscard]] SessionOutput finish(std::uint64_t at, Instant now);
   // The next release stores this outcome, unless the lock has been taken away.
   void set_outcome(JobOutcome outcome) { history_.set_outcome(std::move(outcome)); }
+  // Each proposal of the next release applies this change first, unless the change declines.
+  void amend_on_release(Alter amendment) { history_.set_amendment(std::move(amendment)); }
 
   // Sends a heartbeat if the client holds the lock. Replies to earlier heartbeats still count.
   [[nodiscard]] SessionOutput renew(Instant now);

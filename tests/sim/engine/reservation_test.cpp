@@ -443,6 +443,22 @@ TEST_F(LostReply, ASingleTryReportsThatTheOutcomeIsUnknown) {
   hold({.name = "a", .wait = 15s});
 }
 
+TEST_F(LostReply, AReleaseThatContinuesAfterAFailedCallReservesNothing) {
+  ReserveCall& call = start_reserve({.key = "key", .try_once = true});
+  ASSERT_TRUE(advance_until([&] { return !sim.checkers.lock("a").newest().is_free(); }));
+  for (const Server* server : servers) {
+    sim.network.cut(call.process.host().index(), server->index(), Direction::to_server);
+  }
+  EXPECT_EQ(finish(call).error(), Errc::outcome_unknown);
+  unreserve("key");
+  for (const Server* server : servers) {
+    sim.network.mend(call.process.host().index(), server->index(), Direction::to_server);
+  }
+  advance(1min);
+  EXPECT_TRUE(record().is_free());
+  EXPECT_TRUE(record().reservations.empty());
+}
+
 TEST_F(LostReply, ARepeatedForcedUnreserveSparesTheNextReservation) {
   reserve({.key = "old"});
   ReserveCall& next = start_reserve({.key = "next"});
@@ -570,6 +586,42 @@ TEST_F(Latest, TheHolderFinishesAndOnlyTheNewestWaiterRuns) {
   for (const LeaseRequest* older : runs) {
     EXPECT_EQ(older->error, Errc::superseded);
   }
+}
+
+class RequestCounts : public Reserved {
+ protected:
+  // Returns the requests that each server has received since the previous call.
+  std::uint64_t requests() {
+    advance(100ms);
+    const std::uint64_t all = sim.counts.of(Seen::requests);
+    return (all - std::exchange(counted_, all) + servers.size() - 1) / servers.size();
+  }
+
+ private:
+  std::uint64_t counted_ = 0;
+};
+
+TEST_F(RequestCounts, AHoldThatStoresAValueSendsThree) {
+  ASSERT_TRUE(is_free("a"));
+  requests();
+  LeaseRequest& holder = hold({.name = "a"});
+  ASSERT_TRUE(holder.lease->set_value("v", 1s));
+  ASSERT_TRUE(holder.lease->release(1s));
+  EXPECT_EQ(requests(), 3U);
+  EXPECT_EQ(record().data, "v");
+}
+
+TEST_F(RequestCounts, AReservationAndItsEndSendFive) {
+  ASSERT_TRUE(is_free("a"));
+  requests();
+  ReserveCall& call = finish(start_reserve({.key = "key"}));
+  ASSERT_TRUE(call.has_succeeded());
+  EXPECT_EQ(requests(), 3U);
+  const auto ended = command<std::vector<LockReservation>>(
+      call.process.host(),
+      [](Engine& on, auto done) { return start_unreserve(on, "a", "key", std::move(done)); });
+  EXPECT_EQ(ended.value().size(), 1U);
+  EXPECT_EQ(requests(), 2U);
 }
 
 using Outcomes = Reserved;
