@@ -14,6 +14,7 @@
 #include "client/api/call_engine.hpp"
 #include "client/api/command_support.hpp"
 #include "client/api/current_record.hpp"
+#include "client/api/engine_for_call.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
@@ -55,9 +56,6 @@ Result<Record> changed(const AmendOutcome& outcome) {
   }
   return std::get<Amended>(outcome).record;
 }
-
-// The shared loop counts as stalled if it does not run a task within this time.
-constexpr milliseconds kStallLimit{250};
 
 constexpr milliseconds kUsualReadLimit{10'000};
 constexpr milliseconds kSlowestRead{180'000};
@@ -109,17 +107,13 @@ Result<Record> read_record(const std::string& name, milliseconds limit, const Cl
   });
 }
 
-Result<void> change_record(const std::string& name, RecordChange change) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
-  LockEditor editor(call.engine(), name);
-  TRY(call.handle().result_of<std::vector<LockHolder>>([&](auto done) { editor.view(done); }));
-  // The change would be declined, but proposing it would create a lock with a mistyped name.
-  if (editor.is_unused()) {
-    return fail(Errc::lease_lost, "the lock is not held with this token");
-  }
-  const Alter alter{.change = std::move(change), .opens = true};
+Result<void> change_record(const std::string& name, const RecordChange& change) {
+  TRY_ASSIGN(auto context, context_for_lock(name, default_client()));
+  const auto start = [&](Engine& engine, auto done) {
+    return start_amend_if_used(engine, name, {.change = change, .opens = true}, std::move(done));
+  };
   TRY_ASSIGN(const auto outcome,
-             call.handle().result_of<AmendOutcome>([&](auto done) { editor.amend(alter, done); }));
+             engine_for_call(std::move(context), name)->run<AmendOutcome>(start));
   TRY(changed(outcome));
   return {};
 }
@@ -190,8 +184,8 @@ Result<JobList> Client::list_jobs(const std::string& name, const std::string& ke
 
 static Result<ForgottenJobs> reset_jobs_of(const Client& client, const std::string& name,
                                            const std::string& key) {
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}, client));
-  return reset_finished_keys(call.handle(), name, key);
+  TRY_ASSIGN(auto context, context_for_lock(name, client));
+  return reset_finished_keys(*engine_for_call(std::move(context), name), name, key);
 }
 
 Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key) {
@@ -281,12 +275,15 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
 Result<AskOutcome> Client::ask_holder(const std::string& name, const std::string& message,
                                       milliseconds limit) const {
   TRY(check_line("the message", message));
-  TRY_ASSIGN(auto call, CallEngine::open(name, {}, *this));
+  TRY_ASSIGN(auto context, context_for_lock(name, *this));
+  const auto call = engine_for_call(std::move(context), name);
   const auto change = [message, who = who_text(who_here(::getpid(), "ask"))](
                           const Record& base, const ReleaseSpec& as) {
     return make_plea(base, {.op = as.op, .who = who, .message = message}, as.epoch);
   };
-  TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = change, .opens = true}));
+  TRY_ASSIGN(const auto outcome, call->run<AmendOutcome>([&](Engine& engine, auto done) {
+    return start_amend(engine, name, Alter{.change = change, .opens = true}, std::move(done));
+  }));
   const auto* declined = std::get_if<NotAmended>(&outcome);
   if (declined != nullptr && declined->declined == Declined::not_held) {
     return AskOutcome{.free = true, .closed = why_closed(name, declined->record)};
@@ -299,7 +296,7 @@ Result<AskOutcome> Client::ask_holder(const std::string& name, const std::string
   const auto poll = [&](Engine& engine, auto done) {
     return start_read(engine, name, limit, std::move(done), is_final);
   };
-  const Record latest = call.run<Record>(poll).value_or(record);
+  const Record latest = call->run<Record>(poll).value_or(record);
   return AskOutcome{.free = !is_asked(latest, plea),
                     .holder = held_text(latest),
                     .answer = has_answer(latest) ? latest.plea->answer : "",

@@ -5,7 +5,7 @@
 
 #include "base/try.hpp"
 #include "client/api/async_calls.hpp"
-#include "client/api/call_engine.hpp"
+#include "client/api/engine_for_call.hpp"
 #include "client/api/former_group.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
@@ -41,8 +41,8 @@ Result<LeaseSource> source_to_reserve(const ReserveOptions& options, const Clien
 Result<Reservations> end_reservations(const std::string& name,
                                       const std::optional<std::string>& key, const Client& client) {
   TRY_ASSIGN(auto context, context_for_lock(name, client));
-  CallEngine call(context_of_reservations(std::move(context)), name, {});
-  return call.run<Reservations>([&](Engine& engine, auto done) {
+  const auto call = engine_for_call(context_of_reservations(std::move(context)), name);
+  return call->run<Reservations>([&](Engine& engine, auto done) {
     return start_unreserve(engine, name, key, std::move(done));
   });
 }
