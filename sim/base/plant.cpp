@@ -212,6 +212,8 @@ constexpr std::array kPlantedErrors{
                  "PostgreSQL: an upgrade loses the entries that are still in a closed shard"},
     PlantedError{Plant::cas_closed_floor_ignored, "cas-closed-floor-ignored",
                  "PostgreSQL: a lock in an upgraded table ignores the floor of its shard"},
+    PlantedError{Plant::cas_first_entry_dropped, "cas-first-entry-dropped",
+                 "PostgreSQL: the first write of a lock does not create its key in the registry"},
     PlantedError{Plant::cas_table_ignored, "cas-table-ignored",
                  "PostgreSQL: a restored dump goes unnoticed"},
     PlantedError{Plant::cas_raise_not_delayed, "cas-raise-not-delayed",

@@ -136,6 +136,7 @@ enum class Plant : std::uint32_t {
   cas_settled_early,
   cas_closed_entry_ignored,
   cas_closed_floor_ignored,
+  cas_first_entry_dropped,
   cas_table_ignored,
   cas_raise_not_delayed,
   cas_release_opens_lock,

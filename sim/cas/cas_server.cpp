@@ -35,6 +35,16 @@ std::string as_written_with(Plant plant, const std::string& before, const std::s
   return text;
 }
 
+// The checkers need the state that the writer derived from the registry, which it does not store.
+std::string state_before_first_write(const CasWrite& change) {
+  const StoredLock next = parse_stored_lock(change.text.value()).value();
+  CasRoot root;
+  root.generation = next.generation;
+  root.epoch = Epoch{next.durable.promised.epoch};
+  root.settled = true;
+  return stored_lock_text(lock_without_key(root, parse_shard(change.creates->text).value(), ""));
+}
+
 }  // namespace
 
 CasRead CasServer::read(const std::string& key) const {
@@ -60,11 +70,18 @@ CasWritten CasServer::write(const CasWrite& change) {
   const CasRead present = read(change.key);
   const bool ignores_version = sim_.planted(Plant::cas_version_ignored) &&
                                change.key.starts_with(kCasLockPrefix) && !change.version.empty();
-  if ((present.version != change.version && !ignores_version) || change.lineage != lineage_) {
+  if ((present.version != change.version && !ignores_version) || change.lineage != lineage_ ||
+      (change.creates && !read(change.creates->key).version.empty())) {
     sim_.counts.add(Seen::cas_races_lost);
     return std::nullopt;
   }
   sim_.counts.add(Seen::cas_writes);
+  if (change.creates) {
+    put(change.key, state_before_first_write(change));
+    if (!sim_.planted(Plant::cas_first_entry_dropped)) {
+      put(change.creates->key, change.creates->text);
+    }
+  }
   sim_.counts.add(Seen::records_pruned,
                   !change.text && change.key.starts_with(kCasLockPrefix) ? 1 : 0);
   put(change.key, change.text && sim_.plant != Plant::none

@@ -124,6 +124,7 @@ void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed, Random
       break;
     case Plant::cas_deletion_not_awaited:
     case Plant::cas_granted_before_registering:
+    case Plant::cas_first_entry_dropped:
       scenario.remove_every = lease;
       break;
     case Plant::cas_timeline_ignored:

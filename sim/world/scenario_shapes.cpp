@@ -496,6 +496,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::cas_settled_early:
     case Plant::cas_closed_entry_ignored:
     case Plant::cas_closed_floor_ignored:
+    case Plant::cas_first_entry_dropped:
     case Plant::cas_table_ignored:
     case Plant::cas_raise_not_delayed:
     case Plant::cas_release_opens_lock:

@@ -90,6 +90,15 @@ TEST_F(CasUpgrade, KeepsTheTokensAndLeavesTheShardsAloneAfterward) {
   expect_safe_deletion("new");
 }
 
+TEST_F(CasUpgrade, TheFirstGrantOfANameTakesTwoWrites) {
+  ASSERT_TRUE(upgrade());
+  const std::uint64_t before = sim.counts.of(Seen::cas_writes);
+  const auto lease = take("b");
+  ASSERT_TRUE(lease);
+  EXPECT_EQ(sim.counts.of(Seen::cas_writes) - before, 2U);
+  EXPECT_TRUE(has_key("entry/62"));
+}
+
 TEST_F(CasUpgrade, KeepsTheEntryOfADeletedLock) {
   server.delete_lock("a");
   ASSERT_TRUE(upgrade());

@@ -163,6 +163,7 @@ INSTANTIATE_TEST_SUITE_P(Each, PlantedInCasStore,
                                          std::pair{"cas-settled-early", "holds"},
                                          std::pair{"cas-closed-entry-ignored", "tokens"},
                                          std::pair{"cas-closed-floor-ignored", "tokens"},
+                                         std::pair{"cas-first-entry-dropped", "holds"},
                                          std::pair{"cas-table-ignored", "tokens"}));
 
 }  // namespace

@@ -445,7 +445,7 @@ void CasLock::evaluate(bool is_fresh) {
              (plan.effects.starts_lease() && !covers(root_, place_.max_timeout))) {
     use_ = CasCatalog::Use::hold;
     attempt();
-  } else if (!known_->is_stored) {
+  } else if (!known_->is_stored && !registers_with_first_write()) {
     known_->version.empty() ? create_placeholder() : establish();
   } else if (known_->lock.registered == kBeingPruned) {
     interrupt_pruning();
@@ -469,6 +469,12 @@ void CasLock::create_placeholder() {
                          resolve(**written);
                        }
                      });
+}
+
+// One transaction then replaces the placeholder, creates the lock's own key and writes the change.
+bool CasLock::registers_with_first_write() const {
+  return !known_->version.empty() && shard_ && shard_->key == registry_.own_key &&
+         shard_->version.empty();
 }
 
 void CasLock::establish() {
@@ -512,6 +518,11 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
     }
     register_lock((*shard)->content, registry_.entry, bounds);
     plan.next.registered = (*shard)->content.entries.at(registry_.entry);
+    if (!known_->is_stored) {
+      ++(*shard)->content.serial;
+      write(std::move(plan), CasCreation{(*shard)->key, shard_text((*shard)->content)});
+      return;
+    }
     place_.catalog.write_shard(
         root_, std::move(**shard), [this, plan](const Result<CasWritten>& written) mutable {
           if (!proceeds(written)) {
@@ -528,7 +539,7 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
          : place_.catalog.read_registry(root_, registry_, std::move(on_shard));
 }
 
-void CasLock::write(Plan&& plan) {
+void CasLock::write(Plan&& plan, std::optional<CasCreation> entry) {
   const bool news = is_news(known_->lock, plan.next);
   // All waiters depend on a change of the record, and on the ticket of the first waiter.
   has_priority_ = known_->lock.durable != plan.next.durable;
@@ -543,7 +554,8 @@ void CasLock::write(Plan&& plan) {
                   .holder = holders_text(plan.next.durable.value),
                   .mailboxes = mailboxes_of(known_->lock, plan.next),
                   .notified = mailboxes_to_notify(known_->lock, plan.next),
-                  .news = plan.next.news};
+                  .news = plan.next.news,
+                  .creates = std::move(entry)};
   const bool is_for_tickets = !has_priority_ && known_->lock.beats == plan.next.beats &&
                               !tickets_.is_paused() &&
                               std::ranges::any_of(batch_, [](const Asked& asked) {

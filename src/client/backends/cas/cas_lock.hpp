@@ -106,10 +106,11 @@ class CasLock {
   void evaluate(bool is_fresh);
   [[nodiscard]] bool wants_lease() const;
   void create_placeholder();
+  [[nodiscard]] bool registers_with_first_write() const;
   void establish();
   void interrupt_pruning();
   void register_bounds(Plan plan, const LockBounds& bounds);
-  void write(Plan&& plan);
+  void write(Plan&& plan, std::optional<CasCreation> entry = {});
   void on_written(const std::string& version, Plan&& plan);
   [[nodiscard]] std::chrono::milliseconds unchecked_span() const;
   [[nodiscard]] bool is_covered(std::chrono::milliseconds span) const;

@@ -52,6 +52,11 @@ struct CasRead {
   bool has_original_database = false;
 };
 
+struct CasCreation {
+  std::string key;
+  std::string text;
+};
+
 struct CasWrite {
   std::string key;
   std::string version;              // The key must have this version, or be absent if it is empty.
@@ -63,6 +68,9 @@ struct CasWrite {
   std::vector<std::string> mailboxes = {};
   std::vector<std::string> notified = {};
   std::uint64_t news = 0;
+  // A store with batches creates this key in the same transaction as an update, and notifies no
+  // mailbox. If the key exists, the whole write loses its race.
+  std::optional<CasCreation> creates = {};
 };
 
 // This is the new version, or nothing if a condition did not hold and nothing was written.

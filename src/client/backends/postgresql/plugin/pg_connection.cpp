@@ -128,6 +128,9 @@ void PgConnection::start(PgSession session) {
     return;
   }
   await_input();
+  if (is_pooled_ || session.has_synchronous_standby) {
+    health_.end_postponement();
+  }
   health_.on_login();
   events_.on_ready();
 }

@@ -25,7 +25,10 @@ bool PgConnectionUse::is_asleep() const {
 
 void PgConnectionUse::on_activity() {
   active_at_ = Clock::now();
-  count_due_ = active_at_ + kPgIdleCountPeriod;
+  if (role_ == Role::waiter || role_ == Role::next_waiter) {
+    health_.end_postponement();
+  }
+  count_due_ = health_.is_postponed() ? active_at_ : active_at_ + kPgIdleCountPeriod;
   if (health_.is_short_of_connections()) {
     pool_.close_spare_connections();
   }

@@ -20,7 +20,7 @@ class PgConnectionUse {
  public:
   using Role = CasStore::Role;
 
-  PgConnectionUse(PluginLoop& loop, CallPool<PgConnection>& pool, const PgHealth& health)
+  PgConnectionUse(PluginLoop& loop, CallPool<PgConnection>& pool, PgHealth& health)
       : loop_(loop), pool_(pool), health_(health) {}
 
   void set_role(Role role) { role_ = role; }
@@ -28,7 +28,10 @@ class PgConnectionUse {
   void on_activity();
 
   [[nodiscard]] bool is_holder() const { return role_ == Role::holder; }
-  [[nodiscard]] bool may_open_another() const { return health_.has_room() && !must_disconnect(); }
+  [[nodiscard]] bool may_open_another() {
+    health_.end_postponement();
+    return health_.has_room() && !must_disconnect();
+  }
   // Returns true if this client is a waiter that may not keep a connection between its calls.
   [[nodiscard]] bool must_disconnect() const;
   // Returns true if this client has been idle for so long that it keeps no connection.
@@ -43,7 +46,7 @@ class PgConnectionUse {
 
   PluginLoop& loop_;
   CallPool<PgConnection>& pool_;
-  const PgHealth& health_;
+  PgHealth& health_;
   Role role_ = Role::other;
   Clock::time_point active_at_ = Clock::now();
   Clock::time_point count_due_;

@@ -58,6 +58,7 @@ const char* PgHealth::take_query() {
   if (!may_query_ || now < next_query_) {
     return nullptr;
   }
+  is_postponed_ = false;
   next_query_ = now + period_;
   has_room_ = !counts_connections_;
   return kPgHealthQuery;
@@ -67,8 +68,15 @@ const char* PgHealth::take_cleanup() {
   return std::exchange(needs_cleanup_, false) && may_clean_ ? kPgCancelAbandoned : nullptr;
 }
 
+void PgHealth::end_postponement() {
+  if (std::exchange(is_postponed_, false)) {
+    next_query_ = {};
+  }
+}
+
 void PgHealth::on_login() {
-  next_query_ = {};
+  using Clock = std::chrono::steady_clock;
+  next_query_ = is_postponed_ ? Clock::now() + kPgHealthPeriod : Clock::time_point();
   has_room_ = !counts_connections_;
   may_query_ = true;
   may_clean_ = true;

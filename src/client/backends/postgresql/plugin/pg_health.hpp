@@ -2,7 +2,8 @@
 // connections, or commits are waiting for a synchronous standby that is not connected.
 //
 // Connections send the query ahead of another statement, so it costs no round trip. The results
-// are only hints, and safety never depends on them.
+// are only hints, and safety never depends on them. The query is slow in a new session, so the
+// first one is postponed for a second, unless its result is needed sooner.
 //
 // Threads: the event loop's.
 #pragma once
@@ -23,10 +24,12 @@ class PgHealth {
   [[nodiscard]] const char* take_query();
   [[nodiscard]] const char* take_cleanup();
 
+  void end_postponement();
   void on_login();
   void on_query(const PgOutcome& row);
   void on_cleanup(const PgOutcome& done);
 
+  [[nodiscard]] bool is_postponed() const { return is_postponed_; }
   [[nodiscard]] bool is_short_of_connections() const { return is_short_; }
   // Returns true if connections are short, and this is not the only one that counts for the limit.
   [[nodiscard]] bool is_crowded() const { return is_crowded_; }
@@ -43,6 +46,7 @@ class PgHealth {
  private:
   std::chrono::steady_clock::time_point next_query_;
   std::chrono::milliseconds period_{1000};
+  bool is_postponed_ = true;
   bool may_query_ = true;
   bool may_clean_ = true;
   bool needs_cleanup_ = false;

@@ -24,7 +24,8 @@ constexpr const char* kPgSetup =
     "CASE WHEN pg_backend_pid()::text = $1 THEN "
     "set_config('client_min_messages', 'warning', false) || "
     "set_config('default_transaction_isolation', 'read committed', false) || "
-    "set_config('lock_timeout', '3s', false) END, to_regproc('aurora_version') IS NOT NULL";
+    "set_config('lock_timeout', '3s', false) END, to_regproc('aurora_version') IS NOT NULL, "
+    "current_setting('synchronous_standby_names') <> ''";
 
 // Returns false if the login was canceled or the deadline has passed. With TLS, it also returns
 // after a short time, because the socket does not show the rest of a record that libpq has started.
@@ -98,7 +99,7 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
   if (!is_open || PQstatus(raw) != CONNECTION_OK) {
     return std::unexpected(pg_lost_connection(raw));
   }
-  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 4 : 3);
+  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 5 : 4);
   if (!has_row && lock_schema) {  // A failed search has also undone the setup.
     return set_up_session(std::move(connection), host, std::nullopt, canceled);
   }
@@ -112,7 +113,8 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
     return fail(Errc::no_quorum, "the session is read-only on " + host.shown() + kPgCheckPrimary);
   }
   return PgSession{std::move(connection), !has_row || PQgetisnull(row.get(), 0, 1) == 1,
-                   has_row && lock_schema ? PQgetvalue(row.get(), 0, 3) : ""};
+                   has_row && lock_schema ? PQgetvalue(row.get(), 0, 4) : "",
+                   has_row && *PQgetvalue(row.get(), 0, 3) == 't'};
 }
 
 }  // namespace

@@ -18,6 +18,7 @@ struct PgSession {
   std::shared_ptr<PGconn> connection;
   bool is_pooled = false;
   std::string schema;  // This quoted name has the lock table. It may be empty even if one exists.
+  bool has_synchronous_standby = false;
 };
 
 struct PgLogin {

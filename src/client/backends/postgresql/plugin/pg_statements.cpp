@@ -78,6 +78,17 @@ CasLineage pg_lineage_in(const std::string& text) {
   return lineage;
 }
 
+// The row is locked first, so its update cannot fail once the other key has been created.
+std::string pg_creating_update_text(const std::string& table) {
+  return fmt::format(
+      "WITH locked AS (SELECT FROM {0} WHERE key = $1 AND version = $5 AND {1} FOR UPDATE), "
+      "created "
+      "AS (INSERT INTO {0} (key, version, value) SELECT $6, $3::bigint, $7 FROM locked ON CONFLICT "
+      "DO NOTHING RETURNING 1) UPDATE {0} SET version = $3, value = $4 WHERE key = $1 AND EXISTS "
+      "(SELECT FROM created)",
+      table, pg_write_conditions(table));
+}
+
 std::string pg_read_text(const std::string& table, bool is_root) {
   const std::string columns = "SELECT t.version, t.value, " + lineage_sql(table);
   const std::string source = " FROM (SELECT) AS one LEFT JOIN " + table + " AS t ON t.key = $1";
@@ -109,17 +120,20 @@ CasRead pg_early_read_in(const PgOutcome& row) {
   return {row.at(0, 9), row.at(0, 10), pg_lineage_in(row.at(0, 2))};
 }
 
-// LIMIT makes the server use the index for each key, even if its statistics are outdated.
-PgStatement pg_batch_read(const std::string& table, const std::vector<std::string>& keys) {
+// LIMIT makes the server use the index for each key, even if its statistics are outdated. The
+// inner SELECT hides the number of keys, which would make the server plan each call again.
+PgStatement pg_batch_read(const std::string& table, const std::vector<std::string>& keys,
+                          const char* name) {
   std::string array = "{}";
   for (const std::string& key : keys) {
     append_element(array, key);
   }
   return {"SELECT w.key, t.version, t.value, " + lineage_sql(table) +
-              " FROM unnest($1::text[]) WITH ORDINALITY AS w (key, place) LEFT JOIN LATERAL "
-              "(SELECT version, value FROM " +
+              " FROM unnest((SELECT $1::text[])) WITH ORDINALITY AS w (key, place) LEFT JOIN "
+              "LATERAL (SELECT version, value FROM " +
               table + " WHERE key = w.key LIMIT 1) AS t ON true ORDER BY w.place",
-          {std::move(array)}};
+          {std::move(array)},
+          name};
 }
 
 std::vector<CasRead> pg_values_in(const PgOutcome& rows) {

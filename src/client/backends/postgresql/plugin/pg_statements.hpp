@@ -19,6 +19,9 @@ namespace dexlock {
 [[nodiscard]] std::string pg_write_conditions(const std::string& table);
 [[nodiscard]] std::string pg_lineage_text(const CasLineage& lineage);
 [[nodiscard]] CasLineage pg_lineage_in(const std::string& text);
+// This updates the key $1 from version $5 to version $3 with the value $4, and creates the key $6
+// with the value $7. It does both or neither.
+[[nodiscard]] std::string pg_creating_update_text(const std::string& table);
 
 // This reads the key in $1. The root is read together with the key in $2.
 [[nodiscard]] std::string pg_read_text(const std::string& table, bool is_root);
@@ -26,7 +29,7 @@ namespace dexlock {
 [[nodiscard]] CasRead pg_early_read_in(const PgOutcome& row);
 
 [[nodiscard]] PgStatement pg_batch_read(const std::string& table,
-                                        const std::vector<std::string>& keys);
+                                        const std::vector<std::string>& keys, const char* name);
 [[nodiscard]] std::vector<CasRead> pg_values_in(const PgOutcome& rows);
 
 [[nodiscard]] PgStatement pg_listing(const std::string& table, const CasRange& range);

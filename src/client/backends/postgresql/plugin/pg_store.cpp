@@ -85,7 +85,8 @@ class PgStore final : public CasStore {
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
-    const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
+    const bool is_plain_update =
+        change.text && !change.version.empty() && !notifies(change) && !change.creates;
     Write write{std::move(change), new_version(), std::move(handler)};
     if (is_plain_update && !(updates_.empty() && pool_.has_free_connection())) {
       updates_.push_back(std::move(write));
@@ -99,12 +100,14 @@ class PgStore final : public CasStore {
 
   void read_batch(const std::vector<std::string>& keys,
                   const Handler<std::vector<CasRead>>& handler) override {
-    call_table([this, keys] { return pg_batch_read(table_.name(), keys); },
-               [handler](const Result<PgOutcome>& rows) {
-                 if (succeeded(rows, handler)) {
-                   handler(pg_values_in(*rows));
-                 }
-               });
+    const auto build = [this, keys] {
+      return pg_batch_read(table_.name(), keys, prepared("dex_lock_read_batch"));
+    };
+    call_table(build, [handler](const Result<PgOutcome>& rows) {
+      if (succeeded(rows, handler)) {
+        handler(pg_values_in(*rows));
+      }
+    });
   }
 
   void write_batch(const std::vector<CasWrite>& changes,
@@ -388,9 +391,14 @@ class PgStore final : public CasStore {
     if (change.version.empty()) {
       return {"INSERT INTO " + table + " (key, version, value) SELECT $1, $3::bigint, $4 WHERE " +
                   conditions + " ON CONFLICT DO NOTHING",
-              std::move(values)};
+              std::move(values), prepared("dex_lock_insert")};
     }
     values.push_back(change.version);
+    if (change.creates) {
+      values.push_back(change.creates->key);
+      values.push_back(change.creates->text);
+      return {pg_creating_update_text(table), std::move(values), prepared("dex_lock_create")};
+    }
     std::string update = "UPDATE " + table +
                          " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
                          conditions;
