@@ -1,6 +1,6 @@
 """Compares one acquire and release from Python with redis-py's Lock on one durable Redis server.
 
-bench/peers and bench/languages import this module, which runs itself as the client of each round. bench/README.md
+bench/peers imports this module, which runs itself as the client of each round. bench/README.md
 explains the method.
 """
 
