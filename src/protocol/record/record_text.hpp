@@ -32,8 +32,6 @@ inline constexpr EnumWords<Mode, 3> kModeWords({"x", "s", "p"});
 inline constexpr EnumWords<EndKind, 3> kEndWords({"released", "expired", "broken"});
 [[nodiscard]] std::optional<std::chrono::milliseconds> parse_ms(std::string_view text);
 [[nodiscard]] std::optional<WallTime> parse_wall_time(std::string_view text);
-[[nodiscard]] std::optional<Terms> parse_terms(std::string_view lease, std::string_view stop,
-                                               std::string_view claim, std::string_view drift);
 [[nodiscard]] std::optional<std::string> parse_free_text(std::string_view text,
                                                          std::size_t bytes_max);
 
