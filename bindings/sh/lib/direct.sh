@@ -168,7 +168,7 @@ observe() {
   # A crash of the holder may end its timer too, so the stamp w0 tells the next owner on this host to start another.
   case $stamp:${2#*:} in w*:"$attempt":*) stamp=w0 ;; esac
   note "$cache/view.$store.$key" "$1 $stamp $2$newline$clock" || return
-  case $stamp:${2#*:} in w*:[!-]*) read_view && waits=$pointer ;; esac
+  case $stamp,${2#*:} in w*,[!-]*) read_view && waits=$pointer ;; esac
 }
 
 # A step of the clock cannot shorten sleep. This ends early once the pointer has changed.

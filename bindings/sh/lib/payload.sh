@@ -53,7 +53,7 @@ read_lesson() {
     C) read_sources_as_line "$store_sources/create.sh" "$library/short.sh" && text="$text offer_short" ;;
     [AF]) read_sources_as_line "$store_sources/group.sh" ;;
     # A read does not test new tools, so the short program would decline the write that follows.
-    G) read_sources_as_line "$library/short.sh" && text="$text"' test "$trusted" = 0 || offer_short'
+    G) read_sources_as_line "$library/short.sh" && text="$text"' test "${trusted-0}" = 0 || offer_short'
       # init-lock does not write to the lock, because that would restart every waiter's observation.
       [ "$call" != probe ] ||
         text=$text'; one=$dir/${active-}/'$key'; test ! -d "$one" || test -w "$one" || { echo "1 ! write Permission denied"; exit; }' ;;
