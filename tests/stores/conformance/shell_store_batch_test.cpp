@@ -49,6 +49,11 @@ TEST_P(ShellStoreBatch, EachWriteGetsItsOwnOutcome) {
   EXPECT_EQ(names_in(lock("b")), (Lines{"c.1-u", "p.1.1-u.0"}));
 }
 
+TEST_P(ShellStoreBatch, AMalformedWriteStillEndsItsBatch) {
+  create_locks();
+  EXPECT_THAT(batch(*open(), {both_[0], "b"}), ElementsAre("ok 1.1-x.0", "?"));
+}
+
 TEST_P(ShellStoreBatch, WritesThatExpectAnotherLeaveOnlyAFewFiles) {
   create_locks();
   const auto store = open();
@@ -166,6 +171,13 @@ TEST_P(ShellStoreWake, AStoppedOrDeadWaiterBlocksNobody) {
   EXPECT_EQ(holder->ask(on('T', "a d - wake")), "ok");
   EXPECT_EQ(holder->ask("N"), "ok");
   EXPECT_EQ(open()->ask("N"), "ok");
+  EXPECT_THAT(names_in(root_ / "tmp"), IsEmpty());
+}
+
+TEST_P(ShellStoreBatchDisk, AFifoThatCannotBeOpenedDoesNotEndTheConnection) {
+  create_locks();
+  const auto waiter = open(with_tool("mkfifo", R"(mkdir "$1")"));
+  EXPECT_EQ(waiter->ask(on('T', "a c 1:c")), "ok");
   EXPECT_THAT(names_in(root_ / "tmp"), IsEmpty());
 }
 

@@ -244,7 +244,7 @@ set +f; set -- "$dir"/tmp/[0-9]* "$dir"/proposed/[0-9]* "$dir"/floor/*/[0-9]*; s
 has kill && for file do pid=${file##*/}; pid=${pid%%.*}; case $pid in *[!0-9]*) ;;
   *) kill -0 "$pid" || { new_temp; mv -f "$file" "$temp" && rm -rf "$temp"; };; esac; done  # moved away first
 
-staged=; while read -r id verb where key field1 field2 field3 field4 field5 rest; do
+staged=; while { test -z "$staged" || test "$last_verb" = c || commit; }; read -r id verb where key field1 field2 field3 field4 field5 rest; do
   all=$where$key$field1$field2$field3$field4$field5$rest; test ${#all} -le 16384 || verb=
   case $id in ''|*[!0-9]*|??????????*) id=0 verb=;; esac
   last_verb=$verb hint=; test "$verb" != c || verb=C staged="$staged "
@@ -262,4 +262,4 @@ staged=; while read -r id verb where key field1 field2 field3 field4 field5 rest
     W*) try_write;; V*) find_floor && answer="= -$floor";; U*) prune;;
     P*) eval "$where $key $field1 $field2 $field3 $field4 $field5 $rest"; answer=ok;;
     [ABEFORX]*) change_group;; esac; fi
-  test -z "$answer" || finish; test "$last_verb" = c || test -z "$staged" || commit; done
+  test -z "$answer" || finish; done

@@ -20,8 +20,10 @@ post_ticket() {
 
 # Starts the subshell that passes notifications on to the client.  Only this shell keeps the FIFO open for writing, so the
 # subshell reaches its end however this shell exits.  $fifo becomes - if there can be none.  Cygwin only emulates FIFOs.
+# A failed exec would end the shell, so `true` tries the FIFO first.
 listen() {
   new_temp; fifo=$temp; if test "$sync_by" = journal || ! mkfifo "$fifo"; then fifo=-; return; fi;
+  true 7<> "$fifo" || { rm -rf "$fifo"; fifo=-; return; };
   exec 7<> "$fifo";
   (exec < "$fifo" 7>&-;
     while read -r count owner; do
