@@ -1,5 +1,5 @@
 // Redlock over three independent Redis servers, with hiredis: each command goes to all three at
-// once, then the answers are read. A client has its own connections, or shares those of its process.
+// once, then the answers are read. A client has its own connections, or uses shared ones.
 #include <hiredis/hiredis.h>
 
 #include <algorithm>
