@@ -275,15 +275,13 @@ Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) 
 Result<AskOutcome> Client::ask_holder(const std::string& name, const std::string& message,
                                       milliseconds limit) const {
   TRY(check_line("the message", message));
-  TRY_ASSIGN(auto context, context_for_lock(name, *this));
-  const auto call = engine_for_call(std::move(context), name);
+  // The request may make the shared loop run on_wanted, which may need a mutex of the caller.
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}, *this));
   const auto change = [message, who = who_text(who_here(::getpid(), "ask"))](
                           const Record& base, const ReleaseSpec& as) {
     return make_plea(base, {.op = as.op, .who = who, .message = message}, as.epoch);
   };
-  TRY_ASSIGN(const auto outcome, call->run<AmendOutcome>([&](Engine& engine, auto done) {
-    return start_amend(engine, name, Alter{.change = change, .opens = true}, std::move(done));
-  }));
+  TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = change, .opens = true}));
   const auto* declined = std::get_if<NotAmended>(&outcome);
   if (declined != nullptr && declined->declined == Declined::not_held) {
     return AskOutcome{.free = true, .closed = why_closed(name, declined->record)};
@@ -296,7 +294,7 @@ Result<AskOutcome> Client::ask_holder(const std::string& name, const std::string
   const auto poll = [&](Engine& engine, auto done) {
     return start_read(engine, name, limit, std::move(done), is_final);
   };
-  const Record latest = call->run<Record>(poll).value_or(record);
+  const Record latest = call.run<Record>(poll).value_or(record);
   return AskOutcome{.free = !is_asked(latest, plea),
                     .holder = held_text(latest),
                     .answer = has_answer(latest) ? latest.plea->answer : "",
