@@ -72,8 +72,8 @@ void SideThread::put_latest(const std::string& key, Task task) {
   if (latest.size() >= kKeysMax && !latest.contains(key)) {
     return;
   }
-  if (const auto [at, is_new] = latest.insert_or_assign(key, std::move(task)); is_new) {
-    mailbox_->tasks.emplace_back([mailbox = mailbox_.get(), at = at] {
+  if (const auto [entry, is_new] = latest.insert_or_assign(key, std::move(task)); is_new) {
+    mailbox_->tasks.emplace_back([mailbox = mailbox_.get(), at = entry] {
       MutexLock taking(mailbox->mutex);
       const Task newest = std::move(mailbox->latest.extract(at).mapped());
       taking.unlock();
