@@ -1,13 +1,42 @@
 """Starts lock servers behind relays, for bench/cold, bench/keeper and bench/plain-ssh."""
 
 import contextlib
+import ctypes
 import getpass
 import os
 import pathlib
 import subprocess
+import time
 
 from relay import Relay
 from services import FIXTURES, SERVERS, NotMeasured, timed, with_servers
+
+PR_SET_CHILD_SUBREAPER = 36
+
+
+def adopt_orphans() -> None:
+    """Keeps background processes among our descendants, so that processor_ms() counts them."""
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def tree_ticks(pid: str) -> int:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        fields = pathlib.Path("/proc", pid, "stat").read_text().rpartition(")")[2].split()
+        return sum(map(int, fields[11:15])) + ticks_below(pid)
+    return 0
+
+
+def ticks_below(pid: str) -> int:
+    return sum(map(tree_ticks, pathlib.Path("/proc", pid, "task", pid, "children").read_text().split()))
+
+
+def processor_ms() -> float:
+    """Returns the time that all descendants have used, including those that have exited."""
+    time.sleep(0.3)  # A process that exits during the count could be missed.
+    while os.waitpid(-1, os.WNOHANG)[0]:
+        pass
+    own = os.times()
+    return 1000 * (own.children_user + own.children_system + ticks_below(str(os.getpid())) / os.sysconf("SC_CLK_TCK"))
 
 
 class Servers:

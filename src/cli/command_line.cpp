@@ -106,7 +106,7 @@ constexpr std::array<std::string_view, 11> kCommandsThatShareLogins{
 // Only a lack of memory, descriptors or threads arrives as an exception.
 int carry_out(const Command& command, std::span<const std::string> words) {
   if (std::ranges::count(kCommandsThatShareLogins, command.name) > 0) {
-    use_shared_logins();
+    share_sessions();
   }
   std::string why;
   try {

@@ -1,5 +1,7 @@
 #include "cli/keeper_command.hpp"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <chrono>
 
@@ -8,20 +10,14 @@
 #include "cli/text/status_of.hpp"
 #include "client/api/command_support.hpp"
 #include "client/backends/ssh/keeper/keeper.hpp"
-#include "dexlock/one_shot.hpp"
-#include "os/platform/abilities.hpp"
+#include "client/backends/ssh/keeper_place.hpp"
 
 namespace dexlock {
-namespace {
-
-constexpr int kFirstFd = 3;
-
-}  // namespace
 
 int keeper_command(std::span<const std::string> words) {
   CLI::App app(
-      "Keeps SSH connections open so that your next get-lock, release-lock or show-lock can reuse "
-      "them. Those commands start the keeper automatically. It exits after it has been idle for "
+      "Keeps one SSH session to each lock server open, which all your jobs on this host share. "
+      "They start the keeper automatically. It exits after it has been idle for "
       "DEXLOCK_KEEPER_IDLE seconds (default: 60). It does not keep TLS connections open.",
       "dex-lock keeper");
   app.group("Hold a lock in a script");
@@ -29,16 +25,15 @@ int keeper_command(std::span<const std::string> words) {
   # start the keeper manually and let it exit after an idle hour
   DEXLOCK_KEEPER_IDLE=3600 dex-lock keeper
 )");
-  bool started = false;
-  app.add_flag("--started", started, "started by a command that is connected on file descriptor 3")
+  std::string listening;
+  app.add_option("--listening", listening, "the path of the socket that is the standard input")
       ->group("");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
-  if (!abilities().passes_processes) {
-    return usage_error(
-        "the keeper runs only on Linux; to reuse SSH connections here, set ControlMaster and "
-        "ControlPersist in your SSH configuration");
+  if (!listening.empty()) {  // Each caller says how long it wants the keeper to stay.
+    serve_as_keeper(UniqueFd(STDIN_FILENO), listening, std::chrono::seconds(1));
+    return 0;
   }
   const auto idle = keeper_idle_time();
   if (!idle || idle->count() == 0) {
@@ -49,10 +44,13 @@ int keeper_command(std::span<const std::string> words) {
   if (!directory) {
     return failed_by(directory.error());
   }
-  return ended(serve_as_keeper({.directory = *directory,
-                                .version = DEXLOCK_VERSION,
-                                .idle = *idle,
-                                .first = UniqueFd(started ? kFirstFd : -1)}));
+  UniqueFd listener;
+  const auto socket = listen_as_keeper(*directory, DEXLOCK_VERSION, listener);
+  if (!socket) {
+    return failed_by(socket.error());
+  }
+  serve_as_keeper(std::move(listener), *socket, *idle);
+  return 0;
 }
 
 }  // namespace dexlock

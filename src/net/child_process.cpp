@@ -143,12 +143,14 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
   }
   std::expected<pid_t, int> started;
   OwnHelpers::instance().add_started([&] {
-    started = start_child(
-        {.words = argv,
-         .settings = settings,
-         .descriptors = {in.childs.get(), out.childs.get(), err.childs.get()},
-         .apart = true,
-         .ready = [&directory] { return directory.empty() || ::chdir(directory.c_str()) == 0; }});
+    started = start_child({.words = argv,
+                           .settings = settings,
+                           .descriptors = {in.childs.get(), out.childs.get(), err.childs.get()},
+                           .apart = true,
+                           .ready = [&directory] {
+                             std::ignore = directory.empty() || ::chdir(directory.c_str()) == 0;
+                             return true;
+                           }});
     return started.value_or(-1);
   });
   if (!started) {
@@ -178,8 +180,7 @@ ChildProcess::ChildProcess(ChildProcess&& other) noexcept
     : pid_(std::exchange(other.pid_, -1)),
       pidfd_(std::move(other.pidfd_)),
       status_(std::exchange(other.status_, std::nullopt)),
-      tether_(std::move(other.tether_)),
-      spares_group_(other.spares_group_) {}
+      tether_(std::move(other.tether_)) {}
 
 ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
   if (this != &other) {
@@ -188,7 +189,6 @@ ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
     pidfd_ = std::move(other.pidfd_);
     status_ = std::exchange(other.status_, std::nullopt);
     tether_ = std::move(other.tether_);
-    spares_group_ = other.spares_group_;
   }
   return *this;
 }
@@ -228,9 +228,7 @@ void ChildProcess::kill_group() {
   if (!wait_for_child(pid_, pidfd_.get(), info, WEXITED | WNOHANG | WNOWAIT)) {
     return;  // reaped by somebody else: the number may belong to a stranger by now
   }
-  if (!spares_group_) {
-    ::kill(-pid_, SIGKILL);
-  }
+  ::kill(-pid_, SIGKILL);
   if (!signal_process_fd(pidfd_.get(), SIGKILL)) {  // It may have changed its group.
     ::kill(pid_, SIGKILL);
   }

@@ -61,11 +61,6 @@ class ChildProcess {
   // SIGKILL to the child's process group, also when the child itself has ended but is not reaped
   // yet. A descendant that made itself a session of its own (a daemon) is left alone.
   void kill_group();
-  // Makes kill_group() kill only the child, because its descendants now serve other processes.
-  void spare_group() {
-    untether();
-    spares_group_ = true;
-  }
   // The status once the child has ended; reaps it. Nothing while it runs. Repeats its answer.
   std::optional<ChildStatus> reap();
   // Returns the same without reaping the child, so that kill_group() still works afterward.
@@ -90,7 +85,6 @@ class ChildProcess {
   UniqueFd pidfd_;
   std::optional<ChildStatus> status_;
   std::unique_ptr<GroupTether> tether_;
-  bool spares_group_ = false;
 };
 
 struct ChildProcess::Started {

@@ -66,8 +66,6 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   Result<void> begin(ChildStreams streams);
   void write(std::string_view bytes);
   void stop();
-  void spare_group() { child_.spare_group(); }
-  std::optional<DetachedProcess> detach();
   std::optional<DetachedProcess> detach_silent();
   [[nodiscard]] const std::string& error_text() const { return error_text_; }
   [[nodiscard]] pid_t pid() const { return child_.pid(); }
@@ -113,7 +111,6 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   bool in_on_line_ = false;
   bool grace_started_ = false;
   bool sending_now_ = false;
-  bool has_written_ = false;
   bool reads_input_ = true;
   bool has_printed_ = false;
   LineBuffer lines_{kChildLineMax};
@@ -320,14 +317,8 @@ void LineProcess::Impl::write(std::string_view bytes) {
                          kChildQueueMax));
     return;
   }
-  // The first text is sent directly, so that detach() works before the event loop has run again.
-  if (!std::exchange(has_written_, true)) {
-    error_code error;  // The queued write meets the same error, and handles it.
-    in_.non_blocking(true, error);
-    bytes.remove_prefix(error ? 0 : in_.write_some(asio::buffer(bytes), error));
-  }
   queued_.append(bytes);
-  if (!sending_now_ && !queued_.empty()) {
+  if (!sending_now_) {
     send_queued();
   }
 }
@@ -428,39 +419,19 @@ void LineProcess::Impl::stop() {
   }
 }
 
-std::optional<DetachedProcess> LineProcess::Impl::detach() {
-  const bool whole = state_ == State::running && !grace_started_ && !sending_now_ &&
-                     queued_.empty() && lines_.is_empty() && in_.is_open() && out_.is_open() &&
-                     err_.is_open();
-  if (!whole) {
+std::optional<DetachedProcess> LineProcess::Impl::detach_silent() {
+  if (has_printed_ || state_ != State::running || grace_started_ || !err_.is_open()) {
     return std::nullopt;
   }
   state_ = State::over;
   release_exit_watch();
-  error_code ec;
-  DetachedProcess process{.stdin_socket = UniqueFd(in_.release(ec)),
-                          .stdout_pipe = UniqueFd(out_.release()),
-                          .stderr_pipe = UniqueFd(err_.release()),
-                          .pidfd = child_.let_go()};
-  stdin_reader_.reset();
-  handlers_ = {};
-  return process;
-}
-
-std::optional<DetachedProcess> LineProcess::Impl::detach_silent() {
-  if (has_printed_) {
-    return std::nullopt;
-  }
+  DetachedProcess process{UniqueFd(out_.release()), UniqueFd(err_.release()), child_.let_go()};
   const UniqueFd reader = std::move(stdin_reader_);
-  sending_now_ = false;
-  queued_.clear();
-  auto process = detach();
-  if (process) {
-    process->stdin_socket.reset();
-    std::array<char, kReadChunk> unread{};
-    while (::recv(reader.get(), unread.data(), unread.size(), MSG_DONTWAIT) > 0) {
-    }
+  close_streams();
+  std::array<char, kReadChunk> unread{};
+  while (::recv(reader.get(), unread.data(), unread.size(), MSG_DONTWAIT) > 0) {
   }
+  handlers_ = {};
   return process;
 }
 
@@ -487,19 +458,14 @@ LineProcess::~LineProcess() { stop(); }
 Result<std::unique_ptr<LineProcess>> LineProcess::start(asio::io_context& io,
                                                         const std::vector<std::string>& argv,
                                                         Handlers handlers, bool recallable,
-                                                        const std::string& directory) {
-  auto started = ChildProcess::start(argv, recallable, {}, directory);
+                                                        const ProcessPlace& place) {
+  auto started = ChildProcess::start(argv, recallable, place.settings, place.directory);
   if (!started) {
     return std::unexpected(std::move(started.error()));
   }
-  return begin(io, std::move(started->child), std::move(started->streams), std::move(handlers));
-}
-
-Result<std::unique_ptr<LineProcess>> LineProcess::begin(asio::io_context& io, ChildProcess child,
-                                                        ChildStreams streams, Handlers handlers) {
   try {
-    auto impl = std::make_shared<Impl>(io, std::move(child), std::move(handlers));
-    if (auto begun = impl->begin(std::move(streams)); !begun) {
+    auto impl = std::make_shared<Impl>(io, std::move(started->child), std::move(handlers));
+    if (auto begun = impl->begin(std::move(started->streams)); !begun) {
       return std::unexpected(std::move(begun.error()));
     }
     return std::unique_ptr<LineProcess>(new LineProcess(std::move(impl)));
@@ -509,17 +475,6 @@ Result<std::unique_ptr<LineProcess>> LineProcess::begin(asio::io_context& io, Ch
   }
 }
 
-Result<std::unique_ptr<LineProcess>> LineProcess::adopt(asio::io_context& io,
-                                                        DetachedProcess process,
-                                                        Handlers handlers) {
-  return begin(io, ChildProcess::adopted(std::move(process.pidfd)),
-               ChildStreams{std::move(process.stdin_socket), std::move(process.stdout_pipe),
-                            std::move(process.stderr_pipe)},
-               std::move(handlers));
-}
-
-std::optional<DetachedProcess> LineProcess::detach() { return impl_->detach(); }
-
 std::optional<DetachedProcess> LineProcess::detach_silent() { return impl_->detach_silent(); }
 
 void LineProcess::write(std::string_view bytes) { impl_->write(bytes); }
@@ -528,8 +483,6 @@ void LineProcess::stop() {
   const auto keep = impl_;  // destroying the handlers may destroy this object
   keep->stop();
 }
-
-void LineProcess::spare_group() { impl_->spare_group(); }
 
 const std::string& LineProcess::error_text() const { return impl_->error_text(); }
 

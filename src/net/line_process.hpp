@@ -29,9 +29,6 @@ class io_context;
 
 namespace dexlock {
 
-class ChildProcess;
-struct ChildStreams;
-
 // The longest line taken from a child, without its newline. More than any message of the protocol.
 constexpr std::size_t kChildLineMax = 32 * 1024;
 // What may wait for a child that does not read: far more than one round of requests for one server.
@@ -51,9 +48,14 @@ struct ProcessEnd {
   std::string why;         // why this side ended it; empty if the child ended by itself
 };
 
+struct ProcessPlace {
+  std::string directory;  // If the child cannot enter it, it stays in this process's directory.
+  std::vector<std::string> settings;  // These are NAME=VALUE, on top of this process's environment.
+  friend bool operator==(const ProcessPlace&, const ProcessPlace&) = default;
+};
+
 // A running child without its owner.
 struct DetachedProcess {
-  UniqueFd stdin_socket;
   UniqueFd stdout_pipe;
   UniqueFd stderr_pipe;
   UniqueFd pidfd;
@@ -71,24 +73,17 @@ class LineProcess {
 
   // Runs argv[0], looked up in PATH, in a session of its own: a Ctrl-C at the caller's terminal
   // does not reach it. The io_context must outlive the result. Errors as ChildProcess::start, and
-  // io. `recallable` lets detach_silent() take back the input. The child starts in `directory`
-  // unless that is empty.
+  // io. `recallable` lets detach_silent() take back the input.
   static Result<std::unique_ptr<LineProcess>> start(boost::asio::io_context& io,
                                                     const std::vector<std::string>& argv,
                                                     Handlers handlers, bool recallable = false,
-                                                    const std::string& directory = {});
-  // One that another process has started and detached.
-  static Result<std::unique_ptr<LineProcess>> adopt(boost::asio::io_context& io,
-                                                    DetachedProcess process, Handlers handlers);
+                                                    const ProcessPlace& place = {});
   LineProcess(const LineProcess&) = delete;
   LineProcess& operator=(const LineProcess&) = delete;
   ~LineProcess();  // as stop()
 
-  // Lets go of the child, which runs on; nothing if it does not run, or if a line has come or gone
-  // in part only. Afterwards as after stop().
-  std::optional<DetachedProcess> detach();
-  // As detach(), but only for a child that has printed nothing yet. Its stdin is closed. If it is
-  // recallable, it will not get the input that it has not read so far.
+  // Lets go of a running child that has printed nothing yet, and closes its stdin. If it is
+  // recallable, it will not get the input that it has not read so far. Afterwards as after stop().
   std::optional<DetachedProcess> detach_silent();
 
   // Queues bytes for the child's stdin, in order. Dropped once the child has ended or does not read
@@ -99,8 +94,6 @@ class LineProcess {
   // io_context::run() stays busy with that until the child is gone. The handlers are destroyed, not
   // called.
   void stop();
-  // See ChildProcess::spare_group().
-  void spare_group();
 
   // What its stderr has said so far: the last kChildErrorTextMax bytes, raw.
   [[nodiscard]] const std::string& error_text() const;
@@ -111,8 +104,6 @@ class LineProcess {
  private:
   class Impl;
   explicit LineProcess(std::shared_ptr<Impl> impl);
-  static Result<std::unique_ptr<LineProcess>> begin(boost::asio::io_context& io, ChildProcess child,
-                                                    ChildStreams streams, Handlers handlers);
 
   std::shared_ptr<Impl> impl_;
 };

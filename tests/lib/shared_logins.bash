@@ -1,5 +1,8 @@
 # Helpers for tests of shared logins to the server s1. Load ssh_locks.bash first.
 
+# shellcheck source=keepers.bash
+source "${BASH_SOURCE[0]%/*}/keepers.bash"
+
 shared_logins_setup() {
   locks_setup
   write_conf "$DEXLOCK_CONF" s1
@@ -19,18 +22,6 @@ logins() {
 # A client logs in again if a connection is silent for two or three seconds, so the cases that count logins are timed.
 has_logins() {
   [ "$(logins)" -eq "$1" ]
-}
-
-# Prints the process IDs of this test's masters. Each has its socket in its working directory.
-masters() {
-  local pid
-  for pid in $(pgrep -f '^ssh: .* \[mux\]'); do
-    if [[ $(readlink "/proc/$pid/cwd") == "$DEXLOCK_STATE"/* ]]; then echo "$pid"; fi
-  done
-}
-
-has_no_master() {
-  [ -z "$(masters)" ]
 }
 
 job() {

@@ -40,7 +40,7 @@ hold_on_all_servers() {
   wait_for "$SSHD_PATIENCE" _reacquire "$1"
 }
 
-# Shared logins let a slow server take part in the next attempt. A failed command is not repeated.
+# Kept sessions let a slow server take part in the next attempt. A failed command is not repeated.
 _reacquire() {
   DEXLOCK_KEEPER_IDLE=10 get-lock "$1" 600 0 20 3>&- || exit
   ! all_servers_agree "$1" || return 0

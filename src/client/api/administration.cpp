@@ -21,7 +21,7 @@
 #include "client/api/admission.hpp"
 #include "client/api/former_group.hpp"
 #include "client/api/scheduled_jobs.hpp"
-#include "client/backends/ssh/keeper_pool.hpp"
+#include "client/backends/keeper_access.hpp"
 #include "client/config/personal_address.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/warn.hpp"
@@ -231,11 +231,11 @@ Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions&
                                                          bool limits_grow) {
   TRY_ASSIGN(const auto context, checked_context(options.patience));
   struct Resources {
-    std::optional<KeeperPool> pool;
+    std::optional<KeeperAccess> pool;
     SystemRuntime runtime;
   };
   const auto own = std::make_shared<Resources>();
-  KeeperPool* pool = keeper ? &own->pool.emplace(*keeper, context.paths.state_dir) : nullptr;
+  KeeperAccess* pool = keeper ? &own->pool.emplace(*keeper) : nullptr;
   return make_inspector(own->runtime, context, options, pool, own, limits_grow);
 }
 

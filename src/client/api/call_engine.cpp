@@ -7,7 +7,7 @@
 #include "base/try.hpp"
 #include "client/api/admission.hpp"
 #include "client/api/client_state.hpp"
-#include "client/backends/ssh/keeper_pool.hpp"
+#include "client/backends/keeper_access.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/blocking_engine.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -17,7 +17,7 @@ namespace dexlock {
 
 struct CallEngine::Resources {
   SystemRuntime runtime;
-  std::optional<KeeperPool> pool;
+  std::optional<KeeperAccess> pool;
 };
 
 Result<ClientContext> context_for_lock(const std::string& name, const Client& client) {
@@ -38,7 +38,7 @@ CallEngine::CallEngine(ClientContext context, std::string name, const Options& o
     : name_(std::move(name)), remarks_(options.remarks), own_(std::make_shared<Resources>()) {
   EngineOptions blocking = blocking_call_options(options.forms_group, remarks_);
   if (options.keeper) {
-    blocking.pool = &own_->pool.emplace(*options.keeper, context.paths.state_dir);
+    blocking.pool = &own_->pool.emplace(*options.keeper);
   }
   handle_ = std::make_unique<DrivenEngine>(own_->runtime, std::move(context), std::move(blocking));
 }
@@ -59,14 +59,10 @@ CallEngine::~CallEngine() {
   if (!own_->pool) {
     return;
   }
-  if (remarks_ != nullptr && !own_->pool->note().empty()) {
-    remarks_->notes.push_back(own_->pool->note());
+  if (remarks_ != nullptr && !own_->pool->note.empty()) {
+    remarks_->notes.push_back(own_->pool->note);
   }
-  if (!engine().has_failed()) {
-    cluster.forget_requests();
-    own_->runtime.run_ready();  // The keeper must not get a connection with half a request on it.
-    cluster.hand_back_connections();
-  }
+  cluster.hand_back_connections();
 }
 
 }  // namespace dexlock

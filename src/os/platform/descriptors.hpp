@@ -32,10 +32,12 @@ void end_when_peer_vanishes(int socket);
 
 // The rest is used only if Abilities::passes_processes is true.
 
-// Returns the user at the other end of a Unix domain socket.
-[[nodiscard]] std::optional<uid_t> peer_user(int socket);
-// Works like recvmsg(), but does not wait.
-[[nodiscard]] ssize_t receive_with_descriptors(int socket, msghdr& message);
+struct SocketPeer {
+  uid_t user{};
+  pid_t process{};
+};
+// Returns who was at the other end of a Unix domain socket when it connected or began to listen.
+[[nodiscard]] std::optional<SocketPeer> socket_peer(int socket);
 // Opens a directory that this user may not be allowed to list.
 [[nodiscard]] UniqueFd open_directory_handle(const std::filesystem::path& directory);
 // Returns a short path that leads to the open file or directory.

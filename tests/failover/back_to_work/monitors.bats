@@ -100,7 +100,7 @@ token_in() { # DIRECTORY
   }
   wait_for 180 stands_by
   keeps() {
-    [ -n "$(find "$HOSTS/alpha/state" -name keeper.lock)" ]
+    [ -n "$(find "$HOSTS/alpha/state" -name 'keeper-*')" ]
   }
   wait_for 180 keeps
   kill_monitor alpha TERM

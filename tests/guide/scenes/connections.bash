@@ -20,5 +20,5 @@ eventually init-lock
 
 before_connection_reuse_2() {
   unset DEXLOCK_KEEPER_IDLE
-  eventually test -S "$DEXLOCK_STATE/state/keeper"
+  eventually compgen -G "$DEXLOCK_STATE/state/keeper-*" >/dev/null
 }

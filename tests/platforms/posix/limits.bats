@@ -61,12 +61,10 @@ END
   DEXLOCK_DEADLINE_FILE=$(cat file) run -1 dex-lock remaining
 }
 
-@test "the watchdog, the keeper and failover are refused with the reason" {
+@test "the watchdog and failover are refused with the reason" {
   run -64 dex-lock run --watchdog /dev/null job -- touch ran
   [[ $output == *"can use a watchdog only on Linux"* ]]
   [ ! -e ran ]
-  run -64 dex-lock keeper
-  [[ $output == *"the keeper runs only on Linux"* ]]
   run -64 dex-lock failover run web
   [[ $output == *"a supervisor runs only on Linux"* ]]
 }

@@ -29,15 +29,11 @@ class Server {
           ++requests;
           session_->send(line + "\n");
         },
-        {.boot = BootId{"b"},
-         .writer = session_->unique().substr(0, 12),
-         .server = "web1",
-         .before = {}});
+        {.boot = BootId{"b"}, .writer = session_->unique().substr(0, 12), .server = "web1"});
   }
 
   [[nodiscard]] const Greeting& greeting() const { return greeting_; }
   [[nodiscard]] const std::string& incarnation() const { return greeting_.incarnation; }
-  [[nodiscard]] bool is_fit_for_others() const { return conversation_->unfinished().has_value(); }
 
   Result<Group> change(GroupStep::Kind kind, const Group& group) {
     std::optional<Result<Group>> told;
@@ -313,16 +309,14 @@ TEST_F(FilesSessionEpochs, AnotherSuccessorIsRefusedAndTheOneThatStandsIsNamed) 
   EXPECT_EQ(std::get<Fault>(none).kind, FaultKind::not_member);
 }
 
-TEST_F(FilesSessionEpochs, WhoFindsItsEpochEndedLeavesNobodyTheConnection) {
+TEST_F(FilesSessionEpochs, ASessionFromAnEndedEpochIsRefused) {
   Server earlier(scratch_.path() / "a");
-  EXPECT_TRUE(earlier.is_fit_for_others());
   ASSERT_TRUE(servers_[0].change(GroupStep::Kind::enter, next_));
   const Reply reply = earlier.reply(in(old_, earlier), "x", Accept{.ballot = ballot(1)});
   const auto* fault = std::get_if<Fault>(&reply);
   ASSERT_NE(fault, nullptr);
   EXPECT_EQ(fault->kind, FaultKind::not_member);
   EXPECT_THAT(fault->text, HasSubstr("the group's servers have changed"));
-  EXPECT_FALSE(earlier.is_fit_for_others()) << "it greeted in that epoch";
   const Server later(scratch_.path() / "a");
   EXPECT_EQ(later.greeting().proposed, next_);
   EXPECT_EQ(later.greeting().sealed, Epoch{1});

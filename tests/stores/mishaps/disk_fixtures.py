@@ -248,7 +248,7 @@ class SshFiles(SshDatabase):
 
 
 class SshUnshared(SshFiles):
-    """A shared login is only a cache, so every row must have the same result without it."""
+    """The keeper is only a shortcut, so every row must have the same result without it."""
 
     name = "ssh.unshared"
 

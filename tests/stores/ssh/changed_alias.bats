@@ -3,6 +3,7 @@ bats_require_minimum_version 1.5.0
 
 setup() {
   load ../../lib/ssh_locks.bash
+  load ../../lib/keepers.bash
   locks_setup
   cd "$BATS_TEST_TMPDIR" || return
   export DEXLOCK_KEEPER_IDLE=60
@@ -37,10 +38,16 @@ both_are_refused() {
   run -78 get-lock y 600 0 20
 }
 
-@test "neither a shared login nor the keeper outlives a changed alias" {
+@test "no kept connection outlives a changed alias" {
   configure
   leave_connections
   configure "Port $(port 2)"
+  both_are_refused
+}
+
+@test "the destination follows the variables of each command, and not those of the keeper" {
+  configure 'Match exec "test -z $FIRST"' "Port $(port 2)"
+  FIRST=1 leave_connections
   both_are_refused
 }
 
@@ -66,7 +73,7 @@ both_are_refused() {
   local route=('Host target' "ProxyJump first,$(id -un)@127.0.0.1:$(port 2)" 'Host first')
   configure "${route[@]}" "Port $(port 2)"
   leave_connections
-  [ -n "$(find "$DEXLOCK_STATE" -type s -path '*/ssh/*')" ]
+  [ -n "$(kept_sessions)" ]
   configure "${route[@]}" "Port $(port 3)"
   get-lock y 600 0 20
   grep -q 'Accepted publickey' "$SSHD_DIR/3/log"

@@ -1,8 +1,9 @@
-# The keeper: ssh connections that outlive the command that made them.
+# The keeper: one process owns the SSH sessions of all commands of a user.
 bats_require_minimum_version 1.5.0
 
 setup() {
   load ../../lib/ssh_locks.bash
+  load ../../lib/keepers.bash
   locks_setup
   export DEXLOCK_KEEPER_IDLE=60
   init-lock x
@@ -15,34 +16,12 @@ teardown() {
   locks_teardown
 }
 
-# Those of this test: its state directory is in their environment.
-keepers() {
-  local pid
-  grep -slzFx "DEXLOCK_STATE=$DEXLOCK_STATE" /proc/[0-9]*/environ | cut -d/ -f3 | while read -r pid; do
-    if tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline" | grep -q '^[^ ]*dex-lock keeper'; then
-      echo "$pid"
-    fi
-  done
-}
-
-one_keeper() {
-  [ "$(keepers | wc -l)" -eq 1 ]
-}
-
-no_keeper() {
-  [ -z "$(keepers)" ]
-}
-
 # The clients' ends of the connections, each once.
 connections() {
   local pid
-  for pid in $(pgrep -f '^ssh .* -- s[0-9] exec ' | sort); do
+  for pid in $(pgrep -f '^[^ ]*ssh .* -- s[0-9] exec ' | sort); do
     if grep -qszFx "DEXLOCK_STATE=$DEXLOCK_STATE" "/proc/$pid/environ"; then echo "$pid"; fi
   done
-}
-
-three_connections() {
-  [ "$(connections | wc -l)" -eq 3 ]
 }
 
 no_connections() {
@@ -50,7 +29,7 @@ no_connections() {
 }
 
 kept() {
-  one_keeper && three_connections
+  one_keeper && has_kept_sessions 3 && [ "$(connections | wc -l)" -eq 3 ]
 }
 
 # Those of the last call are the ones of the keeper now.
@@ -70,25 +49,17 @@ all_end() {
   done
 }
 
-# The directory that the keeper listens in.
-place() {
-  dirname "$(find "$DEXLOCK_STATE" -name keeper.lock)"
-}
-
-# speak WORDS...: says that to the keeper, one packet each, and prints what it answers.
+# speak LINE...: sends the lines to the keeper, and prints what it sends until it closes the connection.
 speak() {
-  python3 - "$(place)" "$@" <<'END'
-import os, socket, sys
-os.chdir(sys.argv[1])
-call = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-call.settimeout(30)
-call.connect("keeper")
-try:
-    for words in sys.argv[2:]:
-        call.send(words.encode())
-        print(call.recv(65536).decode())
-except OSError as error:
-    print("closed:", error.strerror)
+  python3 - "$(keeper_socket)" "$@" <<'END'
+import contextlib, os, socket, sys
+os.chdir(os.path.dirname(sys.argv[1]))
+call = socket.socket(socket.AF_UNIX)
+call.settimeout(60)
+call.connect(os.path.basename(sys.argv[1]))
+with contextlib.suppress(ConnectionError):
+    call.sendall("".join(line + "\n" for line in sys.argv[2:]).encode())
+    print(call.makefile().read(), end="")
 END
 }
 
@@ -143,7 +114,7 @@ END
       [ "${#stderr_lines[@]}" -eq 1 ]
     done
   done
-  dex-lock run y -- get-lock x 30
+  DEXLOCK_KEEPER_IDLE=0 dex-lock run y -- env DEXLOCK_KEEPER_IDLE=60 get-lock x 30
   no_keeper
   wait_for 180 no_connections # A slow login may still be finishing.
 }
@@ -210,26 +181,19 @@ END
   wait_for 180 release-lock x
 }
 
-@test "a command that is killed in the middle takes its connections along" {
+@test "a command that is killed in the middle leaves the sessions to the others" {
+  dex-lock run --timeout 10m other -- sh -c ': >"$1"; until [ -e "$1.end" ]; do sleep 0.2; done' - "$BATS_TEST_TMPDIR/job" 3>&- &
+  holder=$!
+  wait_for 180 test -e "$BATS_TEST_TMPDIR/job"
   warm
-  mapfile -t before < <(connections)
   sshd_pause 1
   sshd_pause 2
-  get-lock x 30 3>&- 4>&- &
-  caller=$!
-  wait_for 180 none_kept
-  kill -KILL "$caller"
+  run -137 timeout -s KILL 1 get-lock x 30 0 60
   sshd_resume 1
   sshd_resume 2
-  wait_for 180 all_end "${before[@]}"
   [ "$(get-lock --print-token x 30)" = 1 ]
-}
-
-# The keeper holds no connection: what a command has taken is that command's alone.
-none_kept() {
-  local keeper
-  keeper=$(keepers)
-  [ -n "$keeper" ] && ! find "/proc/$keeper/fd" -lname 'anon_inode:*pidfd*' | grep -q .
+  touch "$BATS_TEST_TMPDIR/job.end"
+  wait "$holder"
 }
 
 @test "two keepers started at once: one stays" {
@@ -245,7 +209,7 @@ none_kept() {
   done
 }
 
-@test "calls at once do not share a connection" {
+@test "calls at once get their own replies" {
   warm
   for name in a b c d e; do
     for _ in 1 2 3; do
@@ -257,32 +221,26 @@ none_kept() {
   one_keeper
 }
 
-@test "a keeper of another version is not used, and leaves for one of this" {
+@test "the keeper of version 0.8.0 has another socket and lock, and its commands start nothing" {
+  get-lock x 30
+  local folder lock
+  folder=$(dirname "$(keeper_socket)")
+  kill -KILL "$(keepers)"
+  exec {lock}>"$folder/keeper.lock"
+  flock "$lock"
+  (cd "$folder" && python3 -c 'import socket; socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET).bind("keeper")')
   warm
-  old=$(keepers)
-  run -0 speak 'dex-lock-keeper 1 0.0.1-other'
-  [[ $output == "dex-lock-keeper 1 "* ]]
-  wait_for 180 all_end "$old"
-  python3 - "$(place)" >"$BATS_TEST_TMPDIR/other" <<'END' 3>&- 4>&- &
-import os, socket, sys
-os.chdir(sys.argv[1])
-if os.path.exists("keeper"):
-    os.unlink("keeper")
-place = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-place.bind("keeper")
-place.listen()
-print("ready", flush=True)
-call, _ = place.accept()
-call.recv(65536)
-call.send(b"dex-lock-keeper 1 9.9.9")
-print("called by", call.recv(65536) or "nobody", flush=True)
-END
-  other=$!
-  wait_for 180 grep -qx ready "$BATS_TEST_TMPDIR/other"
-  run -0 get-lock --verbose x 30
-  [[ $output == *"the running connection keeper has a different version; it was asked to exit and is not used"* ]]
-  wait "$other"
-  grep -qx 'called by nobody' "$BATS_TEST_TMPDIR/other"
+  [ -S "$folder/keeper" ]
+  run -64 dex-lock keeper --started
+}
+
+@test "the keeper holds on to nothing of the command that has started it" {
+  mkdir "$BATS_TEST_TMPDIR/work"
+  cd "$BATS_TEST_TMPDIR/work"
+  dex-lock run job -- true 7>file
+  wait_for 180 kept
+  # shellcheck disable=SC2046
+  [ -z "$(find $(printf '/proc/%s/cwd /proc/%s/fd ' $({ keepers && kept_sessions; } | sed p)) -lname "$PWD*")" ]
 }
 
 # bats test_tags=long
@@ -310,41 +268,33 @@ END
 
 @test "strangers and nonsense get nothing, and harm nobody" {
   warm
-  hello=$(speak 'dex-lock-keeper 1 0' | head -n 1) || true
-  wait_for 180 no_keeper
-  warm
-  run -0 speak "$hello" "keep a 1 0: -" 'take x'
-  [[ ${lines[1]} == closed* || -z ${lines[1]} ]]
-  run -0 speak "$hello" 'take no-such-key'
-  [ "${lines[1]}" = 'none no-such-key' ]
-  run -0 speak "$(printf '%040000d' 0)"
+  local keeper
+  keeper=$(keepers)
+  [ -z "$(speak open)$(speak =1 =2 =x wait)$(speak '1 N')$(speak "$(printf '%040000d' 0)")" ]
   get-lock x 30
-  one_keeper
-  [ "$(stat -c %a "$(place)/keeper")" = 600 ]
-  [ "$(stat -c %a "$(place)")" = 700 ]
+  [ "$(keepers)" = "$keeper" ]
+  [ "$(stat -c %a "$(keeper_socket)")" = 600 ]
+  [ "$(stat -c %a "$(dirname "$(keeper_socket)")")" = 700 ]
 }
 
 @test "another user is refused, whatever the modes of the files" {
   [ "$(id -u)" -eq 0 ] || skip "needs root to be another user"
   warm
-  folder=$(place)
-  chmod 711 "$BATS_TEST_TMPDIR" "$folder"
-  chmod 666 "$folder/keeper"
-  run python3 - "$folder/keeper" <<'END'
+  local socket
+  socket=$(keeper_socket)
+  chmod 711 "${socket%/*}"
+  chmod 666 "$socket"
+  # The keeper would wait for the request of a caller that it accepts.
+  run -0 python3 - "$socket" <<'END'
 import os, socket, sys
-where = os.open(os.path.dirname(sys.argv[1]), os.O_PATH)
+os.chdir(os.path.dirname(sys.argv[1]))
 os.setgroups([])
 os.setuid(65534)
-call = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-call.settimeout(10)
-call.connect("/proc/self/fd/%d/keeper" % where)
-try:
-    call.send(b"dex-lock-keeper 1 x")
-    print("got", call.recv(65536))
-except OSError as error:
-    print("refused")
+call = socket.socket(socket.AF_UNIX)
+call.settimeout(60)
+call.connect(os.path.basename(sys.argv[1]))
+assert call.recv(1) == b""
 END
-  [[ $output == "refused" || $output == "got b''" ]]
   one_keeper
 }
 

@@ -14,10 +14,6 @@ teardown() {
   locks_teardown
 }
 
-has_master_socket() {
-  [ -n "$(find "$DEXLOCK_STATE" -path '*/ssh/*' -type s)" ]
-}
-
 listeners_started() {
   [ "$(grep -c 'Server listening' "$SSHD_DIR/1/log")" -ge "$1" ]
 }
@@ -97,59 +93,59 @@ END
 }
 
 # bats test_tags=timed
-@test "a master that a background login has left does not hide the repair of an account" {
+@test "a login that has finished after its job does not hide the repair of an account" {
   needs_linux "process descriptors"
   force_command /usr/sbin/nologin
   kill -STOP "$(<"$SSHD_DIR/1/listener")"
   run -124 within 60 dex-lock run --wait 2 job -- true
   kill -CONT "$(<"$SSHD_DIR/1/listener")"
-  wait_for 60 has_master_socket
+  wait_for 60 has_logins 1
+  wait_for 60 has_kept_sessions 0
   repair_account
   within 60 dex-lock run --try job -- true
 }
 
 # bats test_tags=timed
-@test "a master that brings no greeting gets no more sessions, and its others continue" {
-  echo 'echo "$SSH_CONNECTION" >>sessions; ! grep -qsFx "$SSH_CONNECTION" broken || exit 1' | server_profile 1
+@test "a login that brings no greeting does not affect the holders or the next job" {
+  echo 'echo >>sessions; [ ! -e broken ] || exit 1' | server_profile 1
   start_holders 1
-  cp "$(server_home 1)"/{sessions,broken}
-  within 60 dex-lock run --try job -- true
+  touch "$(server_home 1)/broken"
+  SSH_AUTH_SOCK=$PWD/agent run ! within 60 dex-lock run --try job -- true
+  rm "$(server_home 1)"/{broken,sessions}
+  SSH_AUTH_SOCK=$PWD/agent within 60 dex-lock run --try job -- true
   job
   holders_succeed
-  [ "$(grep -cFxf "$(server_home 1)"/{broken,sessions})" -eq 2 ]
-  [ "$(wc -l <"$(server_home 1)/sessions")" -eq 4 ] # The holder has not reconnected.
+  [ "$(wc -l <"$(server_home 1)/sessions")" -eq 1 ] # The holder has not reconnected.
 }
 
 # bats test_tags=timed
-@test "a store that cannot be written retires the master" {
+@test "a store that cannot be written retires the session" {
   deny_writes
   dex-lock show x
   run -125 within 60 dex-lock run --try job -- true
   [[ $output == *"cannot write its store"* ]]
-  run ! has_master_socket
+  wait_for 20 has_kept_sessions 0
   repair_account
   within 60 dex-lock run --try job -- true
 }
 
 # bats test_tags=timed
-@test "a master that a reader has left does not hide a new permission to write" {
+@test "a session that a reader has left does not hide a new permission to write" {
   deny_writes
   dex-lock show x
-  has_master_socket
+  has_kept_sessions 1
   repair_account
   within 60 dex-lock run --try job -- true
 }
 
 # bats test_tags=timed
-@test "a job with a short wait gets past a dead master, and later jobs leave it" {
-  local socket
+@test "a job with a short wait gets past a dead session, and later jobs leave it" {
   add_relay 1
   within 60 dex-lock run --timeout 3600 job -- true
-  socket=$(find "$DEXLOCK_STATE" -path '*/ssh/*' -type s)
-  [ -S "$socket" ]
+  has_kept_sessions 1
   network change 1
   within 60 dex-lock run --wait 2 job -- true
-  [ ! -e "$socket" ]
+  wait_for 20 has_kept_sessions 0
   job
   job
   has_logins 3
@@ -159,12 +155,11 @@ call_has_logged_in() {
   get-lock x 600 0 20 3>&- && [ "$(logins)" -gt 0 ]
 }
 
-@test "a get-lock loop connects to a server even if each call ends before a master can start" {
-  needs_linux "the keeper"
+@test "a get-lock loop connects to a server even if each call ends before its login can start" {
   SSHD_REMOTE_PATH=three write_conf "$DEXLOCK_CONF" s1 s2 s3
   DEXLOCK_KEEPER_IDLE=0 init-lock --new-group x
   BEFORE=$((BEFORE + $(logins)))
-  touch marker # A master would run in another directory.
+  touch marker # The login would run in another directory.
   echo 'Match originalhost s1 exec "test -e marker || sleep 30"' >>"$SSHD_DIR/ssh_config"
   wait_for 60 call_has_logged_in
 }

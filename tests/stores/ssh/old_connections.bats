@@ -1,11 +1,14 @@
 # Renewals, new requests and standbys differ in which connections of earlier commands they use.
+# bats file_tags=plain
 bats_require_minimum_version 1.5.0
 
 # The wrapper sends new logins to another port without changing the output of `ssh -G`, as DNS would.
 setup() {
   load ../../lib/ssh_locks.bash
+  load ../../lib/keepers.bash
   locks_setup
-  needs_linux "the keeper"
+  needs_linux "a boot clock"
+  needs_preloading "a late clock"
   cd "$BATS_TEST_TMPDIR" || return
   write_conf "$DEXLOCK_CONF" s1
   sed -i 's/^s[0-9]/*/' "$SSHD_DIR/known_hosts"
@@ -16,7 +19,6 @@ setup() {
 echo "\$*" >>"$PWD/starts"
 case " \$* " in
   *" -G "*) step=query ;;
-  *" ProxyCommand=false "*) step=session ;;
   *) step=login ;;
 esac
 while [ -e "$PWD/hang.\$step" ]; do sleep 0.1; done
@@ -28,10 +30,15 @@ END
   PATH=$PWD/bin:$PATH
   move_to 1
   export DEXLOCK_KEEPER_IDLE=600
+  gcc -shared -fPIC -o late.so "$BATS_TEST_DIRNAME/../../lib/late_boot_clock.c"
+  LD_PRELOAD=$PWD/late.so CLOCK_CATCHES_UP=$PWD/aged dex-lock keeper 3>&- 4>&- &
+  KEEPER=$!
+  wait_for 60 keeper_socket
 }
 
 teardown() {
   rm -f "$BATS_TEST_TMPDIR"/hang.*
+  [ -z "${KEEPER-}" ] || kill "$KEEPER"
   locks_teardown
 }
 
@@ -44,7 +51,7 @@ lock() {
 }
 
 age_connections() {
-  wait_for 60 "$BATS_TEST_DIRNAME/../../lib/age-connections"
+  touch aged
 }
 
 # The command must succeed while every new ssh hangs. It may start one only as a replacement for a connection that seems
@@ -52,7 +59,7 @@ age_connections() {
 needs_no_ssh() {
   local began
   rm -f starts
-  touch hang.{query,session,login}
+  touch hang.{query,login}
   began=$(date +%s%3N)
   "$@"
   [ ! -e starts ] || [ $(($(date +%s%3N) - began)) -gt 1000 ]
@@ -89,13 +96,13 @@ standby_is_refused() {
   needs_no_ssh release-lock x
 }
 
-@test "a release without the keeper uses an old shared login during a DNS outage" {
+@test "a release inside a job uses an old connection during a DNS outage" {
   lock x
   age_connections
   touch fail.login
   run -1 lock y
   touch hang.query
-  DEXLOCK_TOKEN=1 release-lock x # A command under a lock does not use the keeper.
+  DEXLOCK_TOKEN=1 release-lock x
 }
 
 @test "a standby takes over while new logins fail or hang" {
@@ -116,7 +123,7 @@ standby_is_refused() {
   rm hang.login
   wait_for 120 standby_is_refused
   release-lock x
-  touch fail.login fail.session
+  touch fail.login
   run ! lock --owner standby x
 }
 

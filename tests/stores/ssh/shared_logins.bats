@@ -31,48 +31,92 @@ teardown() {
   has_logins 3
 }
 
-# A job that has waited for three seconds logs in separately, so two logins in a row must take less than that.
 # bats test_tags=timed
-@test "more jobs than MaxSessions allows need only a few more logins" {
-  start_holders 22
-  echo "logins: $(logins)"
-  [ "$(logins)" -le 6 ]
-  holders_succeed
-}
-
-@test "a server that allows one session for each login still works" {
+@test "all jobs share one session, so MaxSessions does not matter" {
   echo 'MaxSessions 1' >>"$SSHD_DIR/1/sshd_config"
   sshd_stop 1
   sshd_start 1
-  start_holders 4
+  BEFORE=$((BEFORE + $(logins)))
+  start_holders 12
+  has_logins 1
   holders_succeed
 }
 
 # bats test_tags=timed
 @test "holders survive the loss of the shared login" {
   start_holders 3 --timeout 20
-  kill -KILL "$(masters)"
+  kill -KILL "$(kept_sessions)"
   wait_for 60 has_logins 2
   job
+  kill -KILL "$(keepers)"
+  wait_for 60 has_logins 3
+  holders_succeed
+}
+
+# A holder loses its connections to all servers at once, and has to log in itself before its lease ends.
+# bats test_tags=timed
+@test "holders keep their locks while the keeper is stopped" {
+  SSHD_REMOTE_PATH=three write_conf "$DEXLOCK_CONF" s1 s2 s3
+  init-lock --new-group x
+  start_holders 2 --timeout 10
+  local keeper
+  keeper=$(keepers)
+  kill -STOP "$keeper"
+  run -124 within 60 dex-lock run --wait 11 holder1 -- true
+  kill -CONT "$keeper"
+  holders_succeed
+}
+
+# bats test_tags=long,timed
+@test "holders keep their locks whenever the keeper is stopped or killed" {
+  SSHD_REMOTE_PATH=three write_conf "$DEXLOCK_CONF" s1 s2 s3
+  init-lock --new-group x
+  start_holders 4 --timeout 10
+  local pause keeper
+  for pause in 0 0.02 0.05 0.1 0.2 0.4 1 3; do
+    # The holders start another keeper, which is stopped before, during or after its logins.
+    # shellcheck disable=SC2046
+    kill -KILL $(keepers) || true
+    start_next_holder "$pause" &
+    HOLDERS+=($!)
+    wait_for 60 one_keeper
+    keeper=$(keepers)
+    sleep "$pause"
+    kill -STOP "$keeper"
+    run -124 within 60 dex-lock run --wait 11 holder1 -- true
+  done
+  kill -KILL "$keeper"
+  holders_succeed
+}
+
+start_next_holder() {
+  dex-lock run --timeout 10 "next$1" -- sh -c 'until [ -e end ]; do sleep 0.2; done' 2>>errors 3>&-
+}
+
+# bats test_tags=timed
+@test "a listing does not occupy the session that holders share" {
+  start_holders 1
+  dex-lock unreserve --all --as nobody
+  has_logins 2
   holders_succeed
 }
 
 # At a reboot, systemd signals all processes of a login session once, and waits until none is left.
 # bats test_tags=timed
-@test "a job that has to log in again for its release leaves no master behind" {
+@test "a job that has to log in again for its release leaves no keeper behind" {
   start_holders 1
-  kill -TERM "$(masters)"
+  kill -TERM "$(keepers)"
   wait_for 60 has_logins 2
   holders_succeed
-  wait_for 20 has_no_master
+  wait_for 20 no_keeper
 }
 
 # bats test_tags=timed
-@test "release-lock leaves no master or keeper behind" {
+@test "release-lock leaves no keeper behind" {
   DEXLOCK_KEEPER_IDLE=0 get-lock x 30
   release-lock x
   has_logins 2
-  wait_for 20 has_no_master  # A keeper's session would keep the master alive.
+  no_keeper
 }
 
 # bats test_tags=timed
@@ -87,23 +131,22 @@ teardown() {
 }
 
 # bats test_tags=timed
-@test "a shared login ends when it is idle, and takes no new request after a minute" {
-  export DEXLOCK_KEEPER_IDLE=3
+@test "the keeper of a service, or of a job with a low priority, serves nobody else" {
+  INVOCATION_ID=1 job
+  INVOCATION_ID=1 job
+  nice dex-lock run job -- true
   job
-  find "$DEXLOCK_STATE" -type s -exec touch -d '-61 seconds' {} +
-  job
-  has_logins 2
-  wait_for 60 has_no_master
+  INVOCATION_ID=2 job
+  has_logins 3
 }
 
 # bats test_tags=timed
-@test "another agent, other options and another service each get their own login" {
+@test "another agent and other options each get their own login" {
   job
   SSH_AUTH_SOCK=$PWD/agent job
-  INVOCATION_ID=1 job
   echo ' -o Compression=no' >>"$DEXLOCK_CONF/sshopt"
   job
-  has_logins 4
+  has_logins 3
 }
 
 # bats test_tags=timed
@@ -112,7 +155,6 @@ teardown() {
   ssh -F "$SSHD_DIR/ssh_config" -f -N s1 3>&- 4>&-
   job
   has_logins 1
-  has_no_master
   ssh -F "$SSHD_DIR/ssh_config" -O exit s1
   wait_for 60 test ! -e own
   job
@@ -129,7 +171,7 @@ teardown() {
   job
   has_logins 1
   sshd_stop 2
-  wait_for 60 has_no_master
+  wait_for 60 has_kept_sessions 0
   run -1 within 60 get-lock y
   [[ $output == *"the connection to its jump host failed"* ]]
 }
@@ -141,13 +183,13 @@ teardown() {
   sed -i '/IdentityFile/d' "$SSHD_DIR/ssh_config"
   echo ' -i key' >>"$DEXLOCK_CONF/sshopt"
   job
-  has_no_master
+  has_kept_sessions 0
   run ! grep 'closed by authenticating' "$SSHD_DIR/1/log"
 }
 
-job_needs_no_master_and_is_never_refused() {
+job_leaves_no_session_and_is_never_refused() {
   job
-  has_no_master
+  has_kept_sessions 0
   run -1 grep 'closed by authenticating' "$SSHD_DIR"/[12]/log
 }
 
@@ -155,34 +197,34 @@ job_needs_no_master_and_is_never_refused() {
   cp "$SSHD_DIR/client_key" key
   grep -v IdentityFile "$SSHD_DIR/ssh_config" >keyless
   printf 'Host s1\n  ProxyCommand ssh -F %s/keyless -i key -W %%h:%%p s2\n' "$PWD" >>"$SSHD_DIR/ssh_config"
-  job_needs_no_master_and_is_never_refused
+  job_leaves_no_session_and_is_never_refused
 }
 
 @test "a relative key of a jump host causes no refused login" {
   cp "$SSHD_DIR/client_key" key
   sed -i '/^Host s2$/,/^Host s3$/s/IdentityFile .*/IdentityFile key/' "$SSHD_DIR/ssh_config"
   printf 'Host s1\n  ProxyJump s2\n' >>"$SSHD_DIR/ssh_config"
-  job_needs_no_master_and_is_never_refused
+  job_leaves_no_session_and_is_never_refused
 }
 
-@test "a Match exec that depends on the working directory starts no master" {
+@test "a Match exec that depends on the working directory leaves no session" {
   touch marker
   sed -i '/IdentityFile/d' "$SSHD_DIR/ssh_config"
   printf 'Match exec "test -e marker"\n  IdentityFile %s/client_key\n' "$SSHD_DIR" >>"$SSHD_DIR/ssh_config"
-  job_needs_no_master_and_is_never_refused
+  job_leaves_no_session_and_is_never_refused
 }
 
-@test "no master is left behind in a service that is about to end, or by a command under a lock" {
+@test "no keeper is left behind in a service that is about to end, or by a command under a lock" {
   sh -c 'SYSTEMD_EXEC_PID=$$ exec dex-lock run job -- dex-lock run inner -- true'
-  has_no_master
+  no_keeper
 }
 
-@test "a container without an init starts no more masters once they have left zombies" {
+@test "a container without an init starts no more keepers once they have left zombies" {
   unshare --pid --fork --mount-proc true 2>/dev/null || skip "the test needs a PID namespace"
   cat >script <<'END'
 for _ in 1 2 3 4; do
-  DEXLOCK_KEEPER_IDLE=1 dex-lock run job -- sh -c 'pgrep -fc "^ssh: " || true' || exit
-  while ps -eo stat=,comm= | grep -q '^[^Z].* ssh'; do sleep 0.1; done
+  DEXLOCK_KEEPER_IDLE=1 dex-lock run job -- sh -c 'pgrep -fc "^[^ ]*dex-lock keeper" || true' || exit
+  while ps -eo stat=,comm= | grep -q '^[^Z].* dex-lock'; do sleep 0.1; done
   find "$DEXLOCK_STATE" -name 'zombie.*' -exec touch -h -d '-1 minute' {} +
 done
 END

@@ -51,7 +51,6 @@ struct LockOperationTest : ::testing::Test {
   std::optional<CallEngine> call;
 };
 
-// The call runs its event loop once more before it returns its connections to the keeper.
 TEST_F(LockOperationTest, NoReplyIsDeliveredAfterTheCallIsOver) {
   ASSERT_TRUE(wait_for_failure());
   bool has_reply = false;

@@ -6,21 +6,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "client/engine/link.hpp"
 
 namespace dexlock {
-
-// What another process must know to go on with a connection.
-struct Unfinished {
-  std::uint32_t last = 0;               // number of a request
-  std::vector<std::uint32_t> expected;  // answers that are still to come, and concern nobody
-  std::string seen;                     // a hint that the server checks; no blank, no '|' in front
-};
 
 class Conversation {
  public:
@@ -41,8 +32,8 @@ class Conversation {
                      const ClientId& /*client*/, Link::AnswerHandler /*handler*/) {}
   virtual void unwatch(const std::string& /*name*/, const ClientId& /*client*/) {}
 
-  // Nothing: nobody else can go on here.
-  [[nodiscard]] virtual std::optional<Unfinished> unfinished() const = 0;
+  // Returns the last known state of the latest lock, which can save the next call a read.
+  [[nodiscard]] virtual std::string seen() const { return {}; }
 
   // False for a line that no server of ours sends: the connection is of no use any more.
   [[nodiscard]] virtual bool on_line(std::string_view line) = 0;

@@ -31,7 +31,7 @@ class ConversationLink : public Link {
     }
   }
 
-  void change_group(const GroupStep& step, GroupHandler handler) final {
+  void change_group(const GroupStep& step, GroupHandler handler) override {
     const bool creates = step.kind == GroupStep::Kind::create;
     if (creates || step.kind == GroupStep::Kind::look) {
       later([this, creates, handler = std::move(handler)] {
@@ -43,13 +43,13 @@ class ConversationLink : public Link {
     }
   }
 
-  void ask(const Question& question, ToldHandler handler) final {
+  void ask(const Question& question, ToldHandler handler) override {
     if (conversation_) {
       conversation_->ask(question, std::move(handler));
     }
   }
 
-  [[nodiscard]] std::uint64_t progress() const final {
+  [[nodiscard]] std::uint64_t progress() const override {
     return conversation_ ? conversation_->progress() : 0;
   }
 

@@ -20,12 +20,8 @@ namespace {
 
 class NativeSession final : public Conversation {
  public:
-  NativeSession(Write write, std::string server, const Unfinished& before)
-      : write_(std::move(write)), server_(std::move(server)), next_(before.last) {
-    for (const std::uint32_t id : before.expected) {
-      expected_[id] = [](const ServerReply&) {};
-    }
-  }
+  NativeSession(Write write, std::string server)
+      : write_(std::move(write)), server_(std::move(server)) {}
 
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
@@ -42,7 +38,6 @@ class NativeSession final : public Conversation {
   }
 
   void change_group(const GroupStep& step, Link::GroupHandler handler) override {
-    changes_group_ = true;
     const Group& group = step.group;
     send(line_of(step), [this, group, handler = std::move(handler)](const ServerReply& reply) {
       const auto* stands = std::get_if<GroupStands>(&reply);
@@ -131,22 +126,6 @@ class NativeSession final : public Conversation {
     watched_.erase(at);
     watches_[watch] = nullptr;  // what is under way is passed over
     send(Unwatch{watch}, [this, watch](const ServerReply&) { watches_.erase(watch); });
-  }
-
-  // A store that has joined a group has greeted as something else.
-  [[nodiscard]] std::optional<Unfinished> unfinished() const override {
-    if (changes_group_ || !watches_.empty()) {
-      return std::nullopt;
-    }
-    Unfinished unfinished{.last = next_};
-    for (const auto& [id, _] : expected_) {
-      unfinished.expected.push_back(id);
-    }
-    for (const auto& requested : requested_) {
-      unfinished.expected.push_back(requested.id);
-    }
-    std::ranges::sort(unfinished.expected);
-    return unfinished;
   }
 
   bool on_line(std::string_view line) override {
@@ -349,9 +328,8 @@ class NativeSession final : public Conversation {
   std::optional<Where> where_;
   std::string where_text_;
   BootId boot_;  // The latest answer had this boot ID.
-  std::uint32_t next_;
+  std::uint32_t next_ = 0;
   std::uint64_t progress_ = 0;
-  bool changes_group_ = false;
   std::deque<Requested> requested_;                       // by request()
   std::map<std::uint32_t, Handler> expected_;             // all else
   std::map<std::uint32_t, Link::AnswerHandler> watches_;  // empty: ended, its end not yet answered
@@ -360,9 +338,8 @@ class NativeSession final : public Conversation {
 
 }  // namespace
 
-std::unique_ptr<Conversation> make_native_session(Conversation::Write write, std::string server,
-                                                  const Unfinished& before) {
-  return std::make_unique<NativeSession>(std::move(write), std::move(server), before);
+std::unique_ptr<Conversation> make_native_session(Conversation::Write write, std::string server) {
+  return std::make_unique<NativeSession>(std::move(write), std::move(server));
 }
 
 }  // namespace dexlock

@@ -11,9 +11,8 @@
 
 namespace dexlock {
 
-// `server`: for messages. `before`: of another process on this connection.
+// `server`: for messages.
 [[nodiscard]] std::unique_ptr<Conversation> make_native_session(Conversation::Write write,
-                                                                std::string server,
-                                                                const Unfinished& before = {});
+                                                                std::string server);
 
 }  // namespace dexlock

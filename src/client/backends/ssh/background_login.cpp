@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "client/backends/ssh/keeper/login_report.hpp"
+#include "client/backends/ssh/login_ledger.hpp"
 #include "net/child_process.hpp"
 #include "os/platform/processes.hpp"
 #include "os/start_child.hpp"

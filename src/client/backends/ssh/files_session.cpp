@@ -70,11 +70,7 @@ std::string_view write_hint(const Request& request) {
 class FilesSession final : public Conversation {
  public:
   FilesSession(Write write, FilesSessionOptions options)
-      : stream_(std::move(write)), options_(std::move(options)), next_(options_.before.last) {
-    for (const std::uint32_t number : options_.before.expected) {
-      expected_.push_back({number, {}});
-    }
-  }
+      : stream_(std::move(write)), options_(std::move(options)) {}
 
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
@@ -99,7 +95,6 @@ class FilesSession final : public Conversation {
   }
 
   void change_group(const GroupStep& step, Link::GroupHandler handler) override {
-    greeting_holds_ = false;
     teach();
     send(group_line(step), [this, step, handler = std::move(handler)](std::string_view result) {
       handler(group_result(step, result));
@@ -143,28 +138,16 @@ class FilesSession final : public Conversation {
     } else {
       expected_.erase(expected);
     }
-    greeting_holds_ &= !result.starts_with("! sealed") && !result.starts_with("! gone");
     if (handler) {
       handler(result);
     }
     return true;
   }
 
-  // A store that has joined a group, or left an epoch, has greeted as something else.
-  [[nodiscard]] std::optional<Unfinished> unfinished() const override {
-    if (!greeting_holds_) {
-      return std::nullopt;
-    }
-    Unfinished unfinished{.last = next_};
-    for (const Expected& expected : expected_) {
-      unfinished.expected.push_back(expected.number);
-    }
-    if (const auto lock = locks_.find(latest_); lock != locks_.end()) {
-      if (const auto seen = lock->second.acceptor->seen()) {
-        unfinished.seen = where_text(lock->second.acceptor->where()) + '|' + *seen;
-      }
-    }
-    return unfinished;
+  [[nodiscard]] std::string seen() const override {
+    const auto lock = locks_.find(latest_);
+    const auto state = lock == locks_.end() ? std::nullopt : lock->second.acceptor->seen();
+    return state ? where_text(lock->second.acceptor->where()) + '|' + *state : "";
   }
 
  private:
@@ -206,7 +189,7 @@ class FilesSession final : public Conversation {
   // The process before on this connection saw its state like that: what asks for a change by that
   // is refused by the server if it is another by now.
   void recall(const Where& where, const std::string& name, ShellAcceptor& acceptor) const {
-    const std::string_view seen = options_.before.seen;
+    const std::string_view seen = options_.seen;
     const std::size_t end = seen.find('|');
     if (end != std::string_view::npos && seen.substr(0, end) == where_text(where)) {
       acceptor.recall(name, seen.substr(end + 1));
@@ -543,7 +526,6 @@ class FilesSession final : public Conversation {
   void answer(const LoadRecords& asked, Link::ToldHandler handler) {
     const auto load = std::make_shared<Load>();
     load->handler = std::move(handler);
-    greeting_holds_ = false;
     teach();
     std::string keys;
     std::string values;
@@ -621,10 +603,9 @@ class FilesSession final : public Conversation {
 
   ShellStream stream_;
   FilesSessionOptions options_;
-  std::uint32_t next_;
+  std::uint32_t next_ = 0;
   std::uint64_t progress_ = 0;
-  bool greeting_holds_ = true;
-  std::deque<Expected> expected_;     // without a handler: of another process
+  std::deque<Expected> expected_;
   std::uint32_t evicted_writes_ = 0;  // No content file may ever get the name of an earlier one.
   std::set<Lesson> taught_;
   std::string posted_on_;  // This is the key of the latest ticket.

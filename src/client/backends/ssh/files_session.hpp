@@ -13,10 +13,10 @@ namespace dexlock {
 
 struct FilesSessionOptions {
   BootId boot;
-  std::string writer;  // [a-z0-9]{1,12}, unique to this connection
-  std::string server;  // for messages
-  Unfinished before;   // of another process on this connection
-  bool looks = false;  // The caller only reports, so its queries leave no file behind.
+  std::string writer;     // [a-z0-9]{1,12}, unique to this connection
+  std::string server;     // for messages
+  std::string seen = {};  // This is from Conversation::seen() of an earlier call.
+  bool looks = false;     // The caller only reports, so its queries leave no file behind.
 };
 
 [[nodiscard]] std::unique_ptr<Conversation> make_files_session(Conversation::Write write,

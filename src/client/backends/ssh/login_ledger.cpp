@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "base/digest.hpp"
-#include "client/backends/ssh/keeper/login_report.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/host/state_file.hpp"
 #include "os/platform/clock.hpp"
@@ -45,7 +44,7 @@ std::optional<LoginTime> written_at(const fs::path& file) {
   return login_clock() - std::chrono::duration_cast<LoginTime>(time - written);
 }
 
-// Version 0.6.0 shares this format. Only it uses the empty field.
+// Earlier versions share this format. Only they use the empty fields.
 std::string budget_text(const LoginBudget& budget) {
   std::ostringstream text;
   text.imbue(std::locale::classic());
@@ -53,9 +52,9 @@ std::string budget_text(const LoginBudget& budget) {
        << budget.paid_at.count() << ' ' << budget.limit.count() << ' ' << budget.last_end.count()
        << ' ' << budget.usual.count() << '\n';
   for (const auto& [id, login] : budget.pending) {
-    text << "pending " << id << ' ' << std::quoted(login.credentials) << ' '
-         << std::quoted(login.shared_name) << ' ' << login.began.count() << ' '
-         << login.limit.count() << ' ' << login.is_other_address << " \"\"\n";
+    text << "pending " << id << ' ' << std::quoted(login.credentials) << " \"\" "
+         << login.began.count() << ' ' << login.limit.count() << ' ' << login.is_other_address
+         << " \"\"\n";
   }
   for (const auto& [credentials, refusal] : budget.refused) {
     text << "refused " << std::quoted(credentials) << ' ' << refusal.count << ' '
@@ -95,7 +94,9 @@ LoginBudget parse_budget(const std::string& text, LoginTime now) {
     const std::string kind = word();
     const std::string key = word();
     if (kind == "pending") {
-      budget.pending[key] = {word(), word(), time(now + kSoon), time(kLongest), number(1) == 1};
+      const std::string credentials = word();
+      word();
+      budget.pending[key] = {credentials, time(now + kSoon), time(kLongest), number(1) == 1};
       word();
     } else {
       budget.refused[key] = {count(), time(kSoon), time(now + kSoon), time(now + kSoon), word()};
@@ -106,6 +107,20 @@ LoginBudget parse_budget(const std::string& text, LoginTime now) {
     }
   }
   return fields ? budget : LoginBudget{};
+}
+
+// Removes the files that have not been used for a day.
+void remove_old_login_files(const fs::path& directory) {
+  const std::time_t oldest = std::time(nullptr) - kLoginFileAgeMax.count();
+  std::error_code error;
+  for (fs::directory_iterator entry(directory, error); !error && entry != fs::directory_iterator();
+       entry.increment(error)) {
+    struct stat status {};
+    if (entry->path().extension() != ".lock" && ::lstat(entry->path().c_str(), &status) == 0 &&
+        status.st_mtime < oldest) {
+      ::unlink(entry->path().c_str());
+    }
+  }
 }
 
 }  // namespace
@@ -218,6 +233,14 @@ fs::path LoginLedger::report_file(const std::string& id) const {
   return file_.empty() ? "" : file_.native() + '.' + id;
 }
 
+void report_login(UniqueFd& report, std::string_view text) {
+  if (report.get() >= 0) {
+    static_cast<void>(!::write(report.get(), text.data(), text.size()));
+    ::flock(report.get(), LOCK_UN);  // A forked child may still have the descriptor.
+    report.reset();
+  }
+}
+
 LoginOutcome login_outcome(std::string_view report) {
   const auto has = [report](std::initializer_list<std::string_view> texts) {
     return std::ranges::any_of(texts, [report](auto text) { return report.contains(text); });
@@ -244,19 +267,6 @@ LoginOutcome login_outcome(std::string_view report) {
       has({"timed out", "Timeout, server", "closed by", "reset by", "Broken pipe",
            "Received disconnect", "Authenticated to ", "** "});
   return report.empty() || has_connected ? LoginOutcome::interrupted : LoginOutcome::unreachable;
-}
-
-void remove_old_login_files(const fs::path& directory) {
-  const std::time_t oldest = std::time(nullptr) - kLoginFileAgeMax.count();
-  std::error_code error;
-  for (fs::directory_iterator entry(directory, error); !error && entry != fs::directory_iterator();
-       entry.increment(error)) {
-    struct stat status {};
-    if (entry->path().extension() != ".lock" && ::lstat(entry->path().c_str(), &status) == 0 &&
-        status.st_mtime < oldest) {
-      ::unlink(entry->path().c_str());
-    }
-  }
 }
 
 }  // namespace dexlock

@@ -13,12 +13,19 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/backends/ssh/rules/login_budget.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
+
+// The report of a login is one of these texts, or ssh's error output. It is empty if the process
+// that had the login was killed.
+inline constexpr std::string_view kLoggedInReport = "logged in\n";
+inline constexpr std::string_view kNotStartedReport = "not started\n";
+inline constexpr std::string_view kFailedReport = "failed\n";
 
 class LoginLedger {
  public:
@@ -47,10 +54,8 @@ class LoginLedger {
   std::optional<LoginTime> locked_since_;
 };
 
-// Reads the outcome of a login from its report. See keeper/login_report.hpp.
+// Writes `text` and closes `report`. Does nothing if `report` is already closed.
+void report_login(UniqueFd& report, std::string_view text);
 [[nodiscard]] LoginOutcome login_outcome(std::string_view report);
-
-// Removes what has not been used for a day from the directory of the ledgers and shared logins.
-void remove_old_login_files(const std::filesystem::path& directory);
 
 }  // namespace dexlock

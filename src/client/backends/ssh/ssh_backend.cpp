@@ -56,20 +56,23 @@ class SshBackend final : public Backend {
     const ServerEntry& entry = setup.entry;
     const RemotePath& remote = setup.config.remote_path;
     const bool own_path = !entry.path.empty();
-    return make_ssh_link(
-        setup.loop,
-        {.target = {.user_host = entry.user_host, .port = entry.port, .shown = entry.shown},
-         .ssh_options = setup.config.ssh_options,
-         .root = own_path ? entry.path : remote.path,
-         .literal = own_path ? "" : remote.literal,
-         .misread = own_path ? std::vector<std::string>() : misread_paths(remote.path),
-         .allow_unsynced = setup.config.allow_unsynced,
-         .looks = setup.use.looks,
-         .must_exist = setup.use.must_exist,
-         .pool = setup.use.pool,
-         .may_share_login = setup.use.may_share_login,
-         .state_dir = setup.config.state_dir},
-        std::move(setup.handlers));
+    return make_ssh_link(setup.loop,
+                         {.call = {.target = {.user_host = entry.user_host,
+                                              .port = entry.port,
+                                              .shown = entry.shown},
+                                   .options = setup.config.ssh_options,
+                                   .store = {.root = own_path ? entry.path : remote.path,
+                                             .unique = {},
+                                             .unsynced = setup.config.allow_unsynced,
+                                             .literal = own_path ? "" : remote.literal,
+                                             .misread = own_path ? std::vector<std::string>()
+                                                                 : misread_paths(remote.path),
+                                             .looks = setup.use.looks,
+                                             .must_exist = setup.use.must_exist}},
+                          .keeper = static_cast<KeeperAccess*>(setup.use.pool),
+                          .may_share_login = setup.use.may_share_login,
+                          .state_dir = setup.config.state_dir},
+                         std::move(setup.handlers));
   }
 };
 

@@ -1,6 +1,7 @@
 #include "client/backends/ssh/ssh_command.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 #include <span>
 #include <utility>
 
+#include "base/fields.hpp"
 #include "base/quoted_text.hpp"
 #include "base/text.hpp"
 #include "client/host/who_text.hpp"
@@ -59,16 +61,6 @@ Result<void> check_target(const SshTarget& target) {
 std::unexpected<Error> bad_sshopt(std::string_view word, std::string_view reason) {
   return fail(Errc::bad_config,
               fmt::format("sshopt contains '{}', {}; remove it", printable_ssh_text(word), reason));
-}
-
-std::vector<std::string> ssh_program() {
-  const char* const named = std::getenv("DEXLOCK_SSH");
-  const auto parts = split_words(named == nullptr ? "" : named, kBlanks);
-  std::vector<std::string> words(parts.begin(), parts.end());
-  if (words.empty()) {
-    words.emplace_back("ssh");
-  }
-  return words;
 }
 
 // One kind of failure of ssh itself. The first row one of whose texts is in ssh's stderr explains
@@ -308,6 +300,29 @@ std::optional<Error> explain_own_failure(const SshTarget& target, std::string_vi
 
 }  // namespace
 
+std::vector<std::string> ssh_program() {
+  const char* const named = std::getenv("DEXLOCK_SSH");
+  const auto parts = split_words(named == nullptr ? "" : named, kBlanks);
+  std::vector<std::string> words(parts.begin(), parts.end());
+  if (words.empty()) {
+    words.emplace_back("ssh");
+  }
+  return words;
+}
+
+std::string find_ssh_program(const std::string& name) {
+  const char* const path = name.contains('/') ? "" : std::getenv("PATH");
+  const auto directories = split_fields(path == nullptr ? "/usr/bin:/bin" : path, ':', SIZE_MAX);
+  for (const std::string_view directory : *directories) {
+    std::error_code ignored;
+    const auto file = std::filesystem::absolute(std::filesystem::path(directory) / name, ignored);
+    if (::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file, ignored)) {
+      return file;
+    }
+  }
+  return {};
+}
+
 Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
   constexpr std::string_view unusable = "fnsGNOQVW";
   for (std::size_t i = 0; i < sshopt.size(); ++i) {
@@ -368,7 +383,7 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
     return fail(Errc::bad_argument,
                 "internal error: no remote command was specified for ssh; please report this bug");
   }
-  std::vector<std::string> argv = ssh_program();
+  std::vector<std::string> argv = target.program.empty() ? ssh_program() : target.program;
   const auto option = [&argv](std::string value) {
     argv.emplace_back("-o");
     argv.push_back(std::move(value));
@@ -402,20 +417,6 @@ std::vector<std::string> with_ssh_options(std::vector<std::string> argv,
   return argv;
 }
 
-std::vector<std::string> ssh_master_argv(std::vector<std::string> argv, const std::string& socket,
-                                         std::chrono::seconds idle) {
-  return with_ssh_options(
-      std::move(argv), {"-M", "-S", socket, "-o", fmt::format("ControlPersist={}", idle.count())});
-}
-
-// The master has read the configuration, and passes on only the variables that its SendEnv allows.
-std::vector<std::string> ssh_session_argv(std::vector<std::string> argv,
-                                          const std::string& socket) {
-  argv.erase(argv.begin() + 1, argv.end() - kFinalWords);
-  return with_ssh_options(std::move(argv), {"-F", "/dev/null", "-S", socket, "-o",
-                                            "ProxyCommand=false", "-o", "SendEnv=*", "-T"});
-}
-
 // Of its own options, ssh passes only -F on to the ssh for a jump host.
 std::vector<std::string> ssh_jump_argv(const std::vector<std::string>& argv, std::string jumps) {
   std::vector<std::string> jump{argv.front()};
@@ -440,27 +441,6 @@ std::vector<std::string> ssh_jump_argv(const std::vector<std::string>& argv, std
   std::erase_if(jumps, [](char c) { return c == '[' || c == ']'; });
   jump.insert(jump.end(), {"--", jumps, argv.back()});
   return jump;
-}
-
-bool prevents_sharing(const std::vector<std::string>& sshopt) {
-  for (std::size_t i = 0; i < sshopt.size(); ++i) {
-    const std::string& word = sshopt[i];
-    const std::size_t letter = word.find_first_of(kOptionsWithValue);
-    if (word.substr(0, letter).contains('M')) {
-      return true;
-    }
-    if (letter == std::string::npos) {
-      continue;
-    }
-    const bool is_separate = letter + 1 == word.size() && i + 1 < sshopt.size();
-    const std::string value = is_separate ? sshopt[++i] : word.substr(letter + 1);
-    const bool is_relative = value != "none" && value.find_first_of("/~") != 0;
-    if (word[letter] == 'S' || (std::string_view("iEFI").contains(word[letter]) && is_relative) ||
-        (word[letter] == 'o' && ascii_lowercase(value).starts_with("control"))) {
-      return true;
-    }
-  }
-  return false;
 }
 
 // The ssh of a jump host prints the same line, so an error after it belongs to the server's login.
@@ -516,7 +496,7 @@ bool is_ssh_timeout(std::string_view error_text) {
   return error_text.contains("timed out") || error_text.contains("Timeout, server");
 }
 
-// A shared login ends without a message. A proxy may close its pipe after a timeout of its own.
+// A session on a master ends silently. A proxy may close its pipe after a timeout of its own.
 bool is_ssh_reset(const ProcessEnd& end, bool has_output) {
   const std::string_view text = after_login(end.error_text);
   const auto has = [text](std::string_view words) { return text.contains(words); };

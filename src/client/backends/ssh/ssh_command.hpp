@@ -20,10 +20,16 @@
 namespace dexlock {
 
 struct SshTarget {
-  std::string user_host;    // "host" or "user@host", as ssh takes it
-  std::optional<int> port;  // wins over a port in sshopt
-  std::string shown;        // what messages call this server; user_host if empty
+  std::string user_host;                  // "host" or "user@host", as ssh takes it
+  std::optional<int> port;                // wins over a port in sshopt
+  std::string shown;                      // what messages call this server; user_host if empty
+  std::vector<std::string> program = {};  // If this is empty, ssh_program() is used.
 };
+
+// Returns the words of $DEXLOCK_SSH, or "ssh".
+[[nodiscard]] std::vector<std::string> ssh_program();
+// Returns the absolute path of a program that PATH leads to, or an empty string.
+[[nodiscard]] std::string find_ssh_program(const std::string& name);
 
 // bad_config for words that are no options or would break the connection. A stray word would be
 // taken for the host, and another host would be locked without a word. Some options end the
@@ -62,22 +68,12 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
                                           std::chrono::seconds connect_timeout,
                                           std::chrono::seconds silence_limit = {});
 
-// These four take the result of ssh_argv(). The options go last, because the last -S counts.
+// These two take the result of ssh_argv(). The options go last, because the last -S counts.
 [[nodiscard]] std::vector<std::string> with_ssh_options(std::vector<std::string> argv,
                                                         const std::vector<std::string>& options);
-// After its login, this command also leaves a master connection that lasts for `idle` without use.
-[[nodiscard]] std::vector<std::string> ssh_master_argv(std::vector<std::string> argv,
-                                                       const std::string& socket,
-                                                       std::chrono::seconds idle);
-// This command only opens a session on that master. It never logs in by itself.
-[[nodiscard]] std::vector<std::string> ssh_session_argv(std::vector<std::string> argv,
-                                                        const std::string& socket);
 // This command logs in to the last jump host as ssh would. `jumps` is ProxyJump from `ssh -G`.
 [[nodiscard]] std::vector<std::string> ssh_jump_argv(const std::vector<std::string>& argv,
                                                      std::string jumps);
-// Returns true if `sshopt` has options of its own for sharing connections, or names a file by a
-// relative path. A master runs in another directory.
-[[nodiscard]] bool prevents_sharing(const std::vector<std::string>& sshopt);
 
 // Returns true if ssh's error output says that the server itself has accepted the login.
 [[nodiscard]] bool has_logged_in(std::string_view error_text);

@@ -1,6 +1,5 @@
 #include "client/backends/ssh/ssh_destination.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -31,31 +30,30 @@ std::string hosts_file_entries(const std::string& host) {
 }  // namespace
 
 SshDestinationQuery::SshDestinationQuery(boost::asio::io_context& loop,
-                                         std::vector<std::string> command,
-                                         std::function<void(const SshDestination&)> done,
-                                         std::string directory)
-    : loop_(loop), directory_(std::move(directory)), done_(std::move(done)) {
-  destination_.command = std::move(command);
-  const char* const agent = std::getenv("SSH_AUTH_SOCK");
-  destination_.depends_on_caller = agent != nullptr && *agent != '\0' && *agent != '/';
-}
+                                         std::vector<std::string> command, ProcessPlace place,
+                                         std::function<void()> done)
+    : loop_(loop), command_(std::move(command)), place_(std::move(place)), done_(std::move(done)) {}
 
 void SshDestinationQuery::start() {
-  if (std::filesystem::path(destination_.command.front()).filename() != "ssh") {
-    done_(destination_);  // Another program may ignore -G, and log in.
+  if (std::filesystem::path(command_.front()).filename() != "ssh") {
+    finish();  // Another program may ignore -G, and log in.
     return;
   }
   // Dropbear's client is often installed as ssh. It ignores -G, but rejects this value for -I.
-  query(with_ssh_options(destination_.command, {"-I", "none"}));
+  query(with_ssh_options(command_, {"-I", "none"}));
 }
 
 void SshDestinationQuery::query(std::vector<std::string> command) {
-  queries_.push_back(SshSettings::query(
-      loop_, std::move(command), [this](const SshSettings& found) { add_host(found); },
-      directory_));
+  queries_.push_back(SshSettings::query(loop_, std::move(command), place_,
+                                        [this](const SshSettings& found) { add_host(found); }));
   if (!queries_.back()) {
-    done_(destination_);
+    finish();
   }
+}
+
+void SshDestinationQuery::finish() {
+  is_done_ = true;
+  done_();
 }
 
 void SshDestinationQuery::add_host(const SshSettings& settings) {
@@ -67,13 +65,13 @@ void SshDestinationQuery::add_host(const SshSettings& settings) {
   const std::string host = settings.value("hostname");
   const std::string jumps = settings.value("proxyjump");
   if (!jumps.empty() && queries_.size() < kRouteHostsMax) {
-    query(ssh_jump_argv(destination_.command, jumps));
+    query(ssh_jump_argv(command_, jumps));
     return;
   }
   if (!host.empty() && !settings.has_proxy()) {
     destination_.digest = sha256_hex(route_ + hosts_file_entries(host));
   }
-  done_(destination_);
+  finish();
 }
 
 }  // namespace dexlock

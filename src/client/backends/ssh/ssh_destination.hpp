@@ -19,28 +19,32 @@ struct SshDestination {
   // This covers the whole route. It is empty if the route is unknown, as with a ProxyCommand, whose
   // program can choose another server each time.
   std::string digest;
-  std::vector<std::string> command;  // The query has used these arguments.
-  bool depends_on_caller = false;    // A login on this route may fail in another working directory.
+  bool depends_on_caller = false;  // A login on this route may fail in another working directory.
 };
 
 class SshDestinationQuery {
  public:
   // `command` is a result of ssh_argv(). `done` must not destroy this object.
   SshDestinationQuery(boost::asio::io_context& loop, std::vector<std::string> command,
-                      std::function<void(const SshDestination&)> done, std::string directory = {});
+                      ProcessPlace place, std::function<void()> done);
   SshDestinationQuery(const SshDestinationQuery&) = delete;
   SshDestinationQuery& operator=(const SshDestinationQuery&) = delete;
 
   // If ssh cannot be queried, `done` is called before this returns.
   void start();
+  // Returns null until the query has ended.
+  [[nodiscard]] const SshDestination* result() const { return is_done_ ? &destination_ : nullptr; }
 
  private:
   void query(std::vector<std::string> command);
   void add_host(const SshSettings& settings);
+  void finish();
 
   boost::asio::io_context& loop_;
-  std::string directory_;
-  std::function<void(const SshDestination&)> done_;
+  std::vector<std::string> command_;
+  ProcessPlace place_;
+  std::function<void()> done_;
+  bool is_done_ = false;
   std::vector<std::unique_ptr<LineProcess>> queries_;
   std::string route_;
   SshDestination destination_;

@@ -3,37 +3,15 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 
-#include "base/fields.hpp"
+#include "client/backends/ssh/ssh_command.hpp"
 
 namespace dexlock {
-namespace {
-
-// As a shell would find it.
-bool is_program(const std::string& name) {
-  if (name.contains('/')) {
-    return ::access(name.c_str(), X_OK) == 0;
-  }
-  const char* path = std::getenv("PATH");
-  const auto directories = split_fields(path == nullptr ? "/usr/bin:/bin" : path, ':', SIZE_MAX);
-  return std::ranges::any_of(*directories, [&name](std::string_view directory) {
-    const std::string file = (directory.empty() ? "." : std::string(directory)) + '/' + name;
-    return ::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file);
-  });
-}
-
-}  // namespace
-
 Diagnosis examine_ssh() {
   const char* given = std::getenv("DEXLOCK_SSH");
-  std::string_view words = given == nullptr ? "" : given;
-  words.remove_prefix(std::min(words.find_first_not_of(" \t\r\n"), words.size()));
-  const std::string program(words.empty() ? "ssh"
-                                          : words.substr(0, words.find_first_of(" \t\r\n")));
-  if (!is_program(program)) {
+  const std::string program = ssh_program().front();
+  if (find_ssh_program(program).empty()) {
     return {.grade = Grade::fail,
             .check = "ssh",
             .text = program + " was not found or is not executable",

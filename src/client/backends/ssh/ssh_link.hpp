@@ -5,10 +5,9 @@
 
 #include <filesystem>
 #include <memory>
-#include <string>
-#include <vector>
 
-#include "client/backends/ssh/ssh_command.hpp"
+#include "client/backends/keeper_access.hpp"
+#include "client/backends/ssh/ssh_call.hpp"
 #include "client/engine/link.hpp"
 
 namespace boost::asio {
@@ -18,15 +17,8 @@ class io_context;
 namespace dexlock {
 
 struct SshLinkOptions {
-  SshTarget target;
-  std::vector<std::string> ssh_options;
-  std::string root;                  // the store's directory there
-  std::string literal;               // see client/config/remote_path.hpp
-  std::vector<std::string> misread;  // also there
-  bool allow_unsynced = false;
-  bool looks = false;              // makes no store where there is none
-  bool must_exist = false;         // See ServerLinkUse.
-  ConnectionPool* pool = nullptr;  // where one may be taken from and left
+  SshCall call;                    // The link fills in all but the target, options and store.
+  KeeperAccess* keeper = nullptr;  // If this is null, see keeper_of_process().
   bool may_share_login = false;
   std::filesystem::path state_dir{};  // See Config.
 };

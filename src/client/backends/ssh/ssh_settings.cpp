@@ -1,7 +1,6 @@
 #include "client/backends/ssh/ssh_settings.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <ranges>
 #include <utility>
 
@@ -11,8 +10,8 @@ namespace dexlock {
 
 std::unique_ptr<LineProcess> SshSettings::query(boost::asio::io_context& loop,
                                                 std::vector<std::string> command,
-                                                std::function<void(const SshSettings&)> done,
-                                                const std::string& directory) {
+                                                const ProcessPlace& place,
+                                                std::function<void(const SshSettings&)> done) {
   command.back() = "true";  // A client that does not know -G runs this, and exits.
   const auto settings = std::make_shared<SshSettings>();
   const auto on_end = [settings, done = std::move(done)](const ProcessEnd& end) {
@@ -21,7 +20,7 @@ std::unique_ptr<LineProcess> SshSettings::query(boost::asio::io_context& loop,
   const auto on_line = [settings](std::string_view line) { settings->add_line(line); };
   auto process =
       LineProcess::start(loop, with_ssh_options(std::move(command), {"-G"}),
-                         {.on_line = on_line, .on_end = on_end}, /*recallable=*/false, directory);
+                         {.on_line = on_line, .on_end = on_end}, /*recallable=*/false, place);
   return process ? std::move(*process) : nullptr;
 }
 
@@ -51,12 +50,9 @@ bool SshSettings::has_proxy() const {
 bool SshSettings::depends_on_caller() const {
   return std::ranges::any_of(values_, [](const auto& setting) {
     const auto& [name, text] = setting;
-    if (text == "none" || text == "SSH_AUTH_SOCK") {
+    // The last text is the default of an ssh without built-in FIDO support.
+    if (text == "none" || text == "SSH_AUTH_SOCK" || text == "$SSH_SK_PROVIDER") {
       return false;
-    }
-    // This is the default of an ssh without built-in FIDO support.
-    if (name == "securitykeyprovider" && text == "$SSH_SK_PROVIDER") {
-      return std::getenv("SSH_SK_PROVIDER") != nullptr;
     }
     // Any argument of this command may be a path, unless it is an option without a value.
     const bool is_command = name == "knownhostscommand";
@@ -65,7 +61,7 @@ bool SshSettings::depends_on_caller() const {
       return word.find_first_of(is_command && !word.contains('=') ? "/~%-" : "/~%") != 0;
     };
     const bool has_paths = is_command || name.ends_with("file") || name == "identityagent" ||
-                           name == "revokedhostkeys";
+                           name == "revokedhostkeys" || name == "controlpath";
     const char separator = is_command || name.ends_with("hostsfile") ? ' ' : '\n';
     return text.contains('$') || text.contains("./") ||
            (has_paths && std::ranges::any_of(std::views::split(text, separator), is_relative));

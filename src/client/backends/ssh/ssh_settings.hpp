@@ -19,8 +19,8 @@ class SshSettings {
   // Runs `ssh -G` for the result of ssh_argv(). If ssh fails, `done` gets empty settings. If it
   // cannot be started, the result is null and `done` is not called.
   [[nodiscard]] static std::unique_ptr<LineProcess> query(
-      boost::asio::io_context& loop, std::vector<std::string> command,
-      std::function<void(const SshSettings&)> done, const std::string& directory = {});
+      boost::asio::io_context& loop, std::vector<std::string> command, const ProcessPlace& place,
+      std::function<void(const SshSettings&)> done);
 
   void add_line(std::string_view line);
 

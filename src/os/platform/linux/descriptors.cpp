@@ -5,6 +5,8 @@
 
 #include <array>
 
+#include "os/platform/namespaces.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -38,15 +40,21 @@ UniqueFd accept_connection(int listener, Blocking blocking) {
   return UniqueFd(::accept4(listener, nullptr, nullptr, socket_flags(blocking)));
 }
 
-std::optional<uid_t> peer_user(int socket) {
+std::optional<SocketPeer> socket_peer(int socket) {
   ucred peer{};
   socklen_t size = sizeof(peer);
   const bool is_known = ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0;
-  return is_known ? std::optional(peer.uid) : std::nullopt;
+  return is_known ? std::optional(SocketPeer{peer.uid, peer.pid}) : std::nullopt;
 }
 
-ssize_t receive_with_descriptors(int socket, msghdr& message) {
-  return ::recvmsg(socket, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+std::string namespaces_of(std::optional<pid_t> process) {
+  const std::string directory = "/proc/" + (process ? std::to_string(*process) : "self") + "/ns/";
+  std::string names;
+  for (const char* const kind : {"mnt", "net", "pid", "user"}) {
+    std::error_code ignored;
+    names += std::filesystem::read_symlink(directory + kind, ignored);
+  }
+  return names;
 }
 
 UniqueFd open_directory_handle(const std::filesystem::path& directory) {

@@ -8,6 +8,8 @@
 #include <array>
 #include <cerrno>
 
+#include "os/platform/namespaces.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -48,15 +50,12 @@ UniqueFd accept_connection(int listener, Blocking blocking) {
   return with_flags(::accept(listener, nullptr, nullptr), blocking);
 }
 
-std::optional<uid_t> peer_user(int /*socket*/) {
+std::optional<SocketPeer> socket_peer(int /*socket*/) {
   errno = ENOTSUP;
   return std::nullopt;
 }
 
-ssize_t receive_with_descriptors(int /*socket*/, msghdr& /*message*/) {
-  errno = ENOTSUP;
-  return -1;
-}
+std::string namespaces_of(std::optional<pid_t> /*process*/) { return {}; }
 
 UniqueFd open_directory_handle(const std::filesystem::path& directory) {
   return UniqueFd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));

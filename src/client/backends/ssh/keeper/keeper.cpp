@@ -1,239 +1,225 @@
 #include "client/backends/ssh/keeper/keeper.hpp"
 
-#include <fnmatch.h>
-#include <poll.h>
-#include <sys/socket.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstddef>
-#include <iterator>
-#include <string_view>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <cstdlib>
+#include <list>
 #include <utility>
-#include <vector>
 
-#include "base/fields.hpp"
-#include "client/backends/ssh/keeper/keeper_message.hpp"
-#include "client/backends/ssh/keeper/keeper_place.hpp"
-#include "client/backends/ssh/keeper/login_report.hpp"
-#include "net/line_process.hpp"
+#include "client/backends/ssh/keeper/session_finder.hpp"
+#include "client/backends/ssh/keeper_place.hpp"
+#include "net/line_socket.hpp"
+#include "os/platform/clock.hpp"
 #include "os/platform/descriptors.hpp"
+#include "os/platform/processes.hpp"
 
 namespace dexlock {
 namespace {
 
-using Clock = std::chrono::steady_clock;  // for waiting only
+constexpr std::chrono::milliseconds kKeeperBusyTick{50};
+constexpr std::chrono::milliseconds kKeeperQuietTick{1000};
+// A caller that leaves this many bytes unread is disconnected.
+constexpr std::size_t kUnreadRepliesMax = std::size_t{4} * 1024 * 1024;
+// Sessions and lookups need descriptors too. Further callers log in themselves.
+constexpr rlim_t kKeeperSpareDescriptors = 256;
 
-constexpr std::string_view kTake = "take ";
-constexpr std::size_t kCallersMax = 256;
-constexpr std::size_t kKeptMax = 64;          // four descriptors each
-constexpr std::ptrdiff_t kOfOnePlaceMax = 4;  // so many commands at once find a warm one
-constexpr std::chrono::seconds kLook{5};      // whether its socket is still there
-
-struct Caller {
-  UniqueFd socket;
-  bool greeted = false;
-  bool gone = false;
-};
-
-struct Kept {
-  std::string key;
-  KeptConnection connection;
-  Clock::time_point given;
-  bool has_ended = false;
-};
+ino_t inode_of_socket(const std::filesystem::path& path) {
+  struct stat status {};
+  return ::lstat(path.c_str(), &status) == 0 ? status.st_ino : 0;
+}
 
 class Keeper {
  public:
-  Keeper(KeeperPlace place, KeeperOptions options)
-      : place_(std::move(place)), options_(std::move(options)), last_call_(Clock::now()) {
-    if (options_.first.get() >= 0) {
-      callers_.push_back(Caller{.socket = std::move(options_.first)});
-    }
+  Keeper(UniqueFd listener, std::filesystem::path socket, std::chrono::seconds idle)
+      : listener_(loop_, listener.release()),
+        path_(std::move(socket)),
+        idle_(idle),
+        finder_(loop_, path_.parent_path(), [this] { advance_soon(); }) {
+    ::getrlimit(RLIMIT_NOFILE, &files_);
+    files_.rlim_cur = std::min<rlim_t>(files_.rlim_max, std::max<rlim_t>(files_.rlim_cur, 8192));
+    ::setrlimit(RLIMIT_NOFILE, &files_);
   }
 
   void run() {
-    while (!is_over()) {
-      wait();
-      const auto now = Clock::now();
-      std::erase_if(callers_, [](const Caller& caller) { return caller.gone; });
-      for (Kept& kept : kept_) {
-        kept.has_ended = has_ended(kept);
-        report_outcome(kept);
-      }
-      std::erase_if(kept_, [&](const Kept& kept) {
-        return now - kept.given >= options_.idle || kept.has_ended;
-      });
-      if (!callers_.empty()) {
-        last_call_ = now;
-      }
+    advance();
+    loop_.run();
+    if (inode_of_socket(path_) == inode_) {
+      ::unlink(path_.c_str());
     }
   }
 
  private:
-  [[nodiscard]] bool is_over() const {
-    const bool idle = callers_.empty() && Clock::now() - last_call_ >= options_.idle;
-    return idle || (leaving_ && callers_.empty()) || !place_.is_in_place();
+  struct Caller {
+    std::unique_ptr<LineSocket> socket;  // This is null once the caller has left.
+    KeeperMessageReader reader;
+    std::shared_ptr<SessionSearch> search;
+    std::shared_ptr<KeptSession> session;
+    KeptSession::Client client;
+  };
+
+  void advance_soon() {
+    if (!std::exchange(is_advance_due_, true)) {
+      boost::asio::post(loop_, [this] { advance(); });
+    }
   }
 
-  [[nodiscard]] int patience() const {
-    const auto left = options_.idle - (Clock::now() - last_call_);
-    const auto until = std::clamp<Clock::duration>(left, Clock::duration::zero(), kLook);
-    return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(until).count());
+  void advance() {
+    is_advance_due_ = false;
+    await_callers();
+    finder_.advance(idle_);
+    std::erase_if(callers_, [this](Caller& caller) {
+      if (caller.socket && caller.session && caller.session->end) {
+        caller.socket->write(keeper_message("end", *caller.session->end));
+        drop(caller);
+      } else if (caller.socket && caller.socket->unsent() > kUnreadRepliesMax) {
+        drop(caller);
+      }
+      return !caller.socket;
+    });
+    if (callers_.empty() &&
+        (boot_time() >= last_use_ + idle_ || inode_of_socket(path_) != inode_)) {
+      loop_.stop();
+    }
+    timer_.expires_after(finder_.is_searching() ? kKeeperBusyTick : kKeeperQuietTick);
+    timer_.async_wait([this](const auto& error) {
+      if (!error) {
+        advance();
+      }
+    });
   }
 
-  void wait() {
-    std::vector<pollfd> watched;
-    watched.push_back({.fd = place_.listener(), .events = POLLIN, .revents = 0});
-    for (const Kept& kept : kept_) {
-      const KeptConnection& connection = kept.connection;
-      const UniqueFd& fd =
-          connection.login_report.get() < 0 ? connection.process : connection.output;
-      watched.push_back({.fd = fd.get(), .events = POLLIN, .revents = 0});
-    }
-    for (const Caller& caller : callers_) {
-      watched.push_back({.fd = caller.socket.get(), .events = POLLIN, .revents = 0});
-    }
-    if (::poll(watched.data(), static_cast<nfds_t>(watched.size()), patience()) <= 0) {
+  // If no connection can be accepted, the next attempt comes with the next tick.
+  void await_callers() {
+    if (std::exchange(is_listening_, true)) {
       return;
     }
-    auto at = watched.begin();
-    const bool somebody_calls = at++->revents != 0;
-    at += static_cast<std::ptrdiff_t>(kept_.size());  // those that have ended are looked for anyway
-    for (Caller& caller : callers_) {
-      if (at++->revents != 0) {
-        hear(caller);
+    listener_.async_wait(boost::asio::posix::descriptor_base::wait_read, [this](const auto&) {
+      is_listening_ = false;
+      for (UniqueFd fd;
+           (fd = accept_connection(listener_.native_handle(), Blocking::no)).get() >= 0;) {
+        add_caller(std::move(fd));
       }
-    }
-    if (somebody_calls) {
-      take_callers();
-    }
-  }
-
-  void hear(Caller& caller) {
-    KeeperMessage message;
-    for (Received got = Received::message; got == Received::message && !caller.gone;) {
-      got = receive_message(caller.socket.get(), message);
-      if (got == Received::closed || (got == Received::message && !answer(caller, message))) {
-        caller.gone = true;
+      if (errno == EAGAIN) {
+        await_callers();
       }
-    }
+    });
   }
 
-  // False if the caller is of no use any more.
-  bool answer(Caller& caller, KeeperMessage& message) {
-    if (!caller.greeted) {
-      caller.greeted = true;
-      return greet(caller, message.text);
+  void add_caller(UniqueFd fd) {
+    boost::asio::generic::stream_protocol::socket socket(loop_);
+    boost::system::error_code error;
+    if (callers_.size() + kKeeperSpareDescriptors >= files_.rlim_cur || !may_use_keeper(fd.get()) ||
+        socket.assign({AF_UNIX, 0}, fd.get(), error)) {
+      return;
     }
-    if (message.text.starts_with(kTake)) {
-      return give_out(caller, message.text.substr(kTake.size()));
-    }
-    if (auto named = parse_kept("keep", std::move(message))) {
-      keep(std::move(*named));
-      return true;
-    }
-    return false;
-  }
-
-  // An upgraded command finds the keeper of before: it makes room for one of the new version.
-  bool greet(const Caller& caller, std::string_view text) {
-    const std::string own = std::string(kKeeperHello) + options_.version;
-    const bool same = text == own;
-    leaving_ = leaving_ || (!same && text.starts_with("dex-lock-keeper "));
-    static_cast<void>(send_message(caller.socket.get(), own));  // who only gives may have left
-    return same;
-  }
-
-  bool give_out(const Caller& caller, const std::string& wanted) {
-    const std::string pattern = wanted.substr(0, wanted.find(' '));
-    const auto since = parse_number(wanted.substr(wanted.find(' ') + 1), kSmallNumberMax);
-    auto at = kept_.end();
-    for (auto kept = kept_.begin(); kept != kept_.end(); ++kept) {
-      const auto earliest = at == kept_.end() ? since.value_or(0) : at->connection.since + 1;
-      if (kept->connection.since >= earliest &&
-          ::fnmatch(pattern.c_str(), kept->key.c_str(), 0) == 0 && !has_ended(*kept)) {
-        at = kept;
+    std::ignore = fd.release();
+    Caller& caller = callers_.emplace_back();
+    const auto on_line = [this, &caller](std::string_view line) {
+      if (!caller.reader.add(line) && !take(caller, line)) {
+        drop(caller);
       }
+    };
+    caller.socket =
+        LineSocket::adopt(loop_, std::move(socket), nullptr,
+                          {.on_open = {},
+                           .on_line = on_line,
+                           .on_sent = {},
+                           .on_end = [this, &caller](const auto& /*why*/) { drop(caller); }});
+  }
+
+  // Returns false if the caller has to be disconnected.
+  bool take(Caller& caller, std::string_view line) {
+    if (!caller.search) {
+      return line == "open" && open(caller);
     }
-    if (at == kept_.end()) {
-      return send_message(caller.socket.get(), "none " + pattern);
+    if (line == "wait") {
+      if (!caller.session) {
+        caller.socket->write(keeper_message("wait", caller.search->progress()));
+      }
+      return caller.reader.take(caller.search->caller);
     }
-    if (!send_kept(caller.socket.get(), "kept", at->key, at->connection)) {
+    if (!caller.session) {
       return false;
     }
-    at->connection.process.reset();  // not this one's to end any more
-    kept_.erase(at);
+    if (line == "retire") {
+      caller.session->is_retired = true;
+      return true;
+    }
+    return line == "seen" ? caller.reader.take(caller.session->seen)
+                          : caller.session->send(caller.client, line);
+  }
+
+  bool open(Caller& caller) {
+    const auto search = std::make_shared<SessionSearch>();
+    const SshCall& call = search->request.call;
+    if (!caller.reader.take(search->request, search->caller) ||
+        search->request.protocol != keeper_protocol() ||
+        !ssh_argv(call.target, call.options, "true", {})) {
+      return false;
+    }
+    idle_ = std::max(idle_, search->request.idle);
+    search->on_found = [this, &caller](const auto& session) { serve(caller, session); };
+    finder_.add(caller.search = search);
+    advance_soon();
     return true;
   }
 
-  void keep(NamedConnection named) {
-    const auto same = [&](const Kept& kept) { return kept.key == named.key; };
-    if (std::ranges::count_if(kept_, same) >= kOfOnePlaceMax) {
-      kept_.erase(std::ranges::find_if(kept_, same));
-    }
-    if (kept_.size() >= kKeptMax) {
-      kept_.erase(kept_.begin());
-    }
-    kept_.push_back(Kept{.key = std::move(named.key),
-                         .connection = std::move(named.connection),
-                         .given = Clock::now()});
-  }
-
-  // Other commands wait for the outcome of a login. The output stays unread for the next command.
-  static void report_outcome(Kept& kept) {
-    KeptConnection& connection = kept.connection;
-    pollfd output{.fd = connection.output.get(), .events = POLLIN, .revents = 0};
-    if (connection.login_report.get() < 0 || (::poll(&output, 1, 0) != 1 && !kept.has_ended)) {
+  void serve(Caller& caller, const std::shared_ptr<KeptSession>& session) {
+    if (!session || !session->has_greeted()) {
+      caller.socket->write(session ? keeper_message("end", *session->end) : "direct\n");
+      drop(caller);
       return;
     }
-    if ((output.revents & POLLIN) != 0) {
-      report_login(connection.login_report, kLoggedInReport);
-      return;
+    caller.socket->write(keeper_message("session", session->offer(caller.search->began)));
+    caller.session = session;
+    caller.client =
+        session->join([&caller](const std::string& line) { caller.socket->write_line(line); });
+  }
+
+  void drop(Caller& caller) {
+    if (caller.search) {
+      caller.search->on_found = nullptr;
+      last_use_ = boot_time();
     }
-    std::string text(kChildErrorTextMax, '\0');
-    const ssize_t got = ::read(connection.errors.get(), text.data(), text.size());
-    text.resize(got < 0 ? 0 : static_cast<std::size_t>(got));
-    report_login(connection.login_report, text);
-  }
-
-  // Its process has ended, or says no more. What it still has to say is for the next command.
-  static bool has_ended(const Kept& kept) {
-    pollfd ends[] = {{.fd = kept.connection.process.get(), .events = POLLIN, .revents = 0},
-                     {.fd = kept.connection.output.get(), .events = 0, .revents = 0}};
-    return ::poll(ends, std::size(ends), 0) != 0;
-  }
-
-  void take_callers() {
-    while (true) {
-      UniqueFd socket = accept_connection(place_.listener(), Blocking::no);
-      if (socket.get() < 0) {
-        return;
-      }
-      last_call_ = Clock::now();
-      if (callers_.size() < kCallersMax && is_own_user(socket.get())) {
-        callers_.push_back(Caller{.socket = std::move(socket)});
-      }
+    if (caller.session) {
+      caller.session->leave(caller.client);
     }
+    caller.socket.reset();
+    advance_soon();
   }
 
-  KeeperPlace place_;
-  KeeperOptions options_;
-  std::vector<Caller> callers_;
-  std::vector<Kept> kept_;  // the longest kept first
-  Clock::time_point last_call_;
-  bool leaving_ = false;
+  boost::asio::io_context loop_{1};
+  boost::asio::posix::stream_descriptor listener_;
+  boost::asio::steady_timer timer_{loop_};
+  std::filesystem::path path_;
+  ino_t inode_ = inode_of_socket(path_);
+  std::chrono::seconds idle_;
+  std::chrono::nanoseconds last_use_ = boot_time();
+  rlimit files_{};
+  bool is_advance_due_ = false;
+  bool is_listening_ = false;
+  SessionFinder finder_;
+  std::list<Caller> callers_;
 };
 
 }  // namespace
 
-Result<void> serve_as_keeper(KeeperOptions options) {
-  auto place = KeeperPlace::claim(options.directory);
-  if (!place) {
-    return std::unexpected(place.error());
+void serve_as_keeper(UniqueFd listener, const std::filesystem::path& socket,
+                     std::chrono::seconds idle) {
+  const std::filesystem::path path = std::filesystem::absolute(socket);
+  std::ignore = ::chdir("/");
+  const char* const programs = std::getenv("PATH");
+  own_environment()[0] = nullptr;
+  if (programs != nullptr) {
+    ::setenv("PATH", programs, 1);  // The script that finishes a login needs this.
   }
-  Keeper(std::move(*place), std::move(options)).run();
-  return {};
+  Keeper(std::move(listener), path, idle).run();
 }
 
 }  // namespace dexlock

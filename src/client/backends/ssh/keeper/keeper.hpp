@@ -1,32 +1,22 @@
-// The keeper: holds the connections of one user's commands between two of them. A command takes a
-// connection, has it for itself, and gives it back; while it has it the keeper does not even know
-// the descriptors. So the keeper never sends to a server, reads no answer and can lose none: if it
-// dies, what a command has taken goes on, and what was kept ends.
+// The keeper owns a user's SSH sessions, and relays the requests of all commands over them. Like a
+// network, it can delay or lose a message. Each command keeps its own deadlines and runs the
+// protocol itself, and it logs in directly if the keeper is silent.
 //
-// Invariants:  a connection is kept here or taken, never both; one that has ended is not given out;
-//              only processes of this user and of this version take and give.
 // Threads:     one.
-// Never does:  look into what is said over a connection, know a lock, wait for anybody.
+// Never does:  know a lock, or wait for a caller or a server.
 #pragma once
 
 #include <chrono>
 #include <filesystem>
-#include <string>
 
-#include "dexlock/error.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 
-struct KeeperOptions {
-  std::filesystem::path directory;  // this user's alone
-  std::string version;
-  std::chrono::seconds idle{60};  // without a command
-  UniqueFd first;                 // a command that has started this keeper; may be none
-};
-
-// Until it has been idle for so long, nobody can call it any more, or a command of another version
-// has come and all are gone. held_by_other: another one serves.
-[[nodiscard]] Result<void> serve_as_keeper(KeeperOptions options);
+// Serves until it has had no caller for `idle`, or for the longest time that a caller has wanted.
+// It also ends once `socket` has been removed and its callers have left. It clears the environment
+// of this process, because each ssh gets that of its caller.
+void serve_as_keeper(UniqueFd listener, const std::filesystem::path& socket,
+                     std::chrono::seconds idle);
 
 }  // namespace dexlock

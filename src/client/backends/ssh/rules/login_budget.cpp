@@ -48,11 +48,6 @@ bool has_login_turn(const LoginBudget& budget, const PendingLogin& login,
                     const LoginCaller& caller) {
   const LoginTime now = login.began;
   const std::int64_t pending = std::ssize(budget.pending);
-  if (!login.shared_name.empty() && std::ranges::any_of(budget.pending, [&](const auto& other) {
-        return other.second.shared_name == login.shared_name;
-      })) {
-    return false;
-  }
   // Each server seems to be needed while a caller connects to all of them.
   if (const auto success = budget.accepted_at.find(login.credentials);
       caller.need == LoginCaller::Need::needed && budget.is_working &&
@@ -127,7 +122,7 @@ LoginDecision LoginBudget::request(const std::string& id, PendingLogin login,
   const bool is_added = !has_turn && caller.need == LoginCaller::Need::needed;
   login.limit = std::max(login.limit, is_added ? kAddedLoginLimit : limit);
   pending[id] = login;
-  return {.kind = LoginDecision::Kind::proceed, .limit = login.limit, .is_in_doubt = !is_working};
+  return {.kind = LoginDecision::Kind::proceed, .limit = login.limit};
 }
 
 void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime at,

@@ -33,7 +33,6 @@ enum class LoginOutcome {
 
 struct PendingLogin {
   std::string credentials{};  // This identifies the user, options and agent.
-  std::string shared_name{};  // One login serves all callers with this name, unless it is empty.
   LoginTime began{};
   LoginTime limit{};              // ssh waits this long for the server.
   bool is_other_address = false;  // The caller's first login is still pending.
@@ -58,7 +57,6 @@ struct LoginDecision {
   enum class Kind { proceed, wait, paused };
   Kind kind = Kind::wait;
   LoginTime limit{};         // With `proceed`, the login should stay open for this long.
-  bool is_in_doubt = false;  // With `proceed`, the latest login has not succeeded.
   LoginTime pause{};         // With `paused`, this is the whole length of the pause.
   std::string error_text{};  // With `paused`, this is what ssh printed about the refusal.
 };

@@ -111,7 +111,7 @@ TEST_F(LoginBudgetTest, TwoSlowServersDoNotMakeAHangingOneNeeded) {
 }
 
 TEST_F(LoginBudgetTest, CallersTakeTurnsUntilALoginHasSucceededAndThenThreeMayTry) {
-  EXPECT_TRUE(ask().is_in_doubt);
+  EXPECT_EQ(ask().kind, Kind::proceed);
   EXPECT_EQ(admit(), 0);
   end(1, accepted);
   EXPECT_EQ(admit(), 3);
@@ -144,14 +144,6 @@ TEST_F(LoginBudgetTest, ASuccessWithOneKeyDoesNotRenewThatOfAnother) {
   now += kNeeded.waited + 1s;
   log_in(accepted, {}, {.credentials = "second"});
   EXPECT_EQ(admit(kNeeded, {.credentials = "first"}), 3);
-}
-
-TEST_F(LoginBudgetTest, CallersWaitForALoginThatTheyCanShare) {
-  log_in(accepted);
-  EXPECT_EQ(admit(kNeeded, {.shared_name = "a"}), 1);
-  EXPECT_EQ(admit(kNeeded, {.shared_name = "b"}), 1);
-  now += 4s;
-  EXPECT_EQ(admit(kNeeded, {.shared_name = "a"}), 1);
 }
 
 TEST_F(LoginBudgetTest, AHolderWaitsOnlyForTheOtherServers) {

@@ -6,7 +6,6 @@
 
 #include <fstream>
 
-#include "client/backends/ssh/keeper/login_report.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/backends/ssh/ssh_settings.hpp"
 #include "client/host/state_file.hpp"
@@ -123,15 +122,9 @@ TEST(LoginReport, GivesTheOutcome) {
   }
 }
 
-TEST(SshOptions, NameKeysAndSharing) {
+TEST(SshOptions, NameKeys) {
   EXPECT_EQ(key_files({"-i", "/a", "-v", "-i/b", "-o", "User=c"}),
             (std::vector<fs::path>{"/a", "/b"}));
-  EXPECT_TRUE(prevents_sharing({"-o", "ControlPath none"}));
-  EXPECT_TRUE(prevents_sharing({"-oControlMaster=no"}));
-  EXPECT_TRUE(prevents_sharing({"-S", "none"}));
-  EXPECT_TRUE(prevents_sharing({"-4i", "keys/id"}));
-  EXPECT_TRUE(prevents_sharing({"-Fconfig"}));
-  EXPECT_FALSE(prevents_sharing({"-i", "/control/key"}));
 }
 
 SshSettings settings_with(std::initializer_list<std::string_view> lines) {
@@ -144,25 +137,17 @@ SshSettings settings_with(std::initializer_list<std::string_view> lines) {
 
 TEST(SshSettingsTest, RelativePathsAndVariablesDependOnTheCaller) {
   for (const char* line :
-       {"identityfile key", "identityagent agent", "revokedhostkeys revoked",
+       {"identityfile key", "controlpath master", "identityagent agent", "revokedhostkeys revoked",
         "userknownhostsfile /a b", "identityfile /${KEY}", "pkcs11provider ./a.so",
         "knownhostscommand /bin/cat hosts", "knownhostscommand /bin/keys --from=hosts"}) {
     EXPECT_TRUE(settings_with({"hostname a", line}).depends_on_caller()) << line;
   }
   for (const char* line :
-       {"identityfile /my key", "identityfile %d/key", "identityfile none",
-        "identityagent SSH_AUTH_SOCK", "userknownhostsfile /a ~/b", "knownhostscommand none",
-        "knownhostscommand /usr/bin/sss_ssh_knownhosts %H"}) {
+       {"identityfile /my key", "identityfile %d/key", "securitykeyprovider $SSH_SK_PROVIDER",
+        "identityfile none", "identityagent SSH_AUTH_SOCK", "userknownhostsfile /a ~/b",
+        "knownhostscommand none", "knownhostscommand /usr/bin/sss_ssh_knownhosts %H"}) {
     EXPECT_FALSE(settings_with({"hostname a", line}).depends_on_caller()) << line;
   }
-}
-
-TEST(SshSettingsTest, TheDefaultSecurityKeyProviderCountsOnlyIfItsVariableIsSet) {
-  const auto settings = settings_with({"securitykeyprovider $SSH_SK_PROVIDER"});
-  ::setenv("SSH_SK_PROVIDER", "./a.so", 1);
-  EXPECT_TRUE(settings.depends_on_caller());
-  ::unsetenv("SSH_SK_PROVIDER");
-  EXPECT_FALSE(settings.depends_on_caller());
 }
 
 TEST(SshSettingsTest, AnAddressMustNotChangeTheKey) {
