@@ -62,10 +62,10 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
                                                                Remarks& remarks);
 [[nodiscard]] Result<void> give_up_migration(Runtime& runtime, const ClientContext& source);
 
-// The result keeps `resources` alive, which may own the runtime and the pool.
+// The result keeps `resources` alive, which may own the runtime and the keeper.
 [[nodiscard]] std::unique_ptr<JobInspector> make_inspector(
     Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
-    ConnectionPool* pool = nullptr, std::shared_ptr<void> resources = {}, bool limits_grow = false);
+    KeeperAccess* keeper = nullptr, std::shared_ptr<void> resources = {}, bool limits_grow = false);
 
 // Runs the checks of `dex-lock doctor` that concern the servers.
 void examine_servers(Runtime& runtime, const Config& config,

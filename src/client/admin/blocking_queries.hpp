@@ -19,10 +19,10 @@ namespace dexlock {
 class BlockingQueries : public ServerQueries {
  public:
   // With this host's `memory`, connect() follows a group that has moved. Without it, the list is
-  // used as it stands. `pool` lends SSH connections, unless it is null.
+  // used as it stands. `keeper` may be null.
   BlockingQueries(Runtime& runtime, Config config, std::optional<HostMemory> memory,
-                  const QueryLimits& limits, ConnectionPool* pool = nullptr)
-      : ServerQueries(runtime, options_of(std::move(config), memory, pool), limits),
+                  const QueryLimits& limits, KeeperAccess* keeper = nullptr)
+      : ServerQueries(runtime, options_of(std::move(config), memory, keeper), limits),
         memory_(std::move(memory)) {
     repeat_reads();
   }
@@ -83,12 +83,12 @@ class BlockingQueries : public ServerQueries {
 
  private:
   static ClusterOptions options_of(Config listed, const std::optional<HostMemory>& memory,
-                                   ConnectionPool* pool) {
+                                   KeeperAccess* keeper) {
     auto expected = memory ? listed.expected_group(memory->group()) : std::nullopt;
     return {.config = std::move(listed),
             .remembered_group = std::move(expected),
             .link_state = memory ? memory->link_state() : StatePath(),
-            .pool = pool};
+            .keeper = keeper};
   }
 
   std::optional<HostMemory> memory_;

@@ -65,7 +65,7 @@ LockOnServer copy_on_unasked_server(const ServersStatus& servers, const ServerSt
 class ClusterInspector final : public JobInspector {
  public:
   ClusterInspector(Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
-                   ConnectionPool* pool, std::shared_ptr<void> resources, bool limits_grow)
+                   KeeperAccess* keeper, std::shared_ptr<void> resources, bool limits_grow)
       : resources_(std::move(resources)),
         memory_(context.memory),
         patience_(options.patience),
@@ -78,7 +78,7 @@ class ClusterInspector final : public JobInspector {
              .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt,
              .is_strict = !limits_grow,
              .is_live = options.live},
-            pool),
+            keeper),
         holders_(queries_, context.memory, !options.live) {}
 
   ServersStatus servers() override {
@@ -386,9 +386,9 @@ std::string ServersStatus::verdict() const {
 }
 
 std::unique_ptr<JobInspector> make_inspector(Runtime& runtime, const ClientContext& context,
-                                             const InspectorOptions& options, ConnectionPool* pool,
+                                             const InspectorOptions& options, KeeperAccess* keeper,
                                              std::shared_ptr<void> resources, bool limits_grow) {
-  return std::make_unique<ClusterInspector>(runtime, context, options, pool, std::move(resources),
+  return std::make_unique<ClusterInspector>(runtime, context, options, keeper, std::move(resources),
                                             limits_grow);
 }
 

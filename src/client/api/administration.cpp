@@ -231,12 +231,12 @@ Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions&
                                                          bool limits_grow) {
   TRY_ASSIGN(const auto context, checked_context(options.patience));
   struct Resources {
-    std::optional<KeeperAccess> pool;
+    std::optional<KeeperAccess> access;
     SystemRuntime runtime;
   };
   const auto own = std::make_shared<Resources>();
-  KeeperAccess* pool = keeper ? &own->pool.emplace(*keeper) : nullptr;
-  return make_inspector(own->runtime, context, options, pool, own, limits_grow);
+  KeeperAccess* access = keeper ? &own->access.emplace(*keeper) : nullptr;
+  return make_inspector(own->runtime, context, options, access, own, limits_grow);
 }
 
 void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {

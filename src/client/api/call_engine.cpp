@@ -17,7 +17,7 @@ namespace dexlock {
 
 struct CallEngine::Resources {
   SystemRuntime runtime;
-  std::optional<KeeperAccess> pool;
+  std::optional<KeeperAccess> keeper;
 };
 
 Result<ClientContext> context_for_lock(const std::string& name, const Client& client) {
@@ -38,7 +38,7 @@ CallEngine::CallEngine(ClientContext context, std::string name, const Options& o
     : name_(std::move(name)), remarks_(options.remarks), own_(std::make_shared<Resources>()) {
   EngineOptions blocking = blocking_call_options(options.forms_group, remarks_);
   if (options.keeper) {
-    blocking.pool = &own_->pool.emplace(*options.keeper);
+    blocking.keeper = &own_->keeper.emplace(*options.keeper);
   }
   handle_ = std::make_unique<DrivenEngine>(own_->runtime, std::move(context), std::move(blocking));
 }
@@ -56,11 +56,11 @@ CallEngine::~CallEngine() {
   if (remarks_ != nullptr) {
     std::ranges::move(describe_servers(cluster, name_), std::back_inserter(remarks_->notes));
   }
-  if (!own_->pool) {
+  if (!own_->keeper) {
     return;
   }
-  if (remarks_ != nullptr && !own_->pool->note.empty()) {
-    remarks_->notes.push_back(own_->pool->note);
+  if (remarks_ != nullptr && !own_->keeper->note.empty()) {
+    remarks_->notes.push_back(own_->keeper->note);
   }
   cluster.hand_back_connections();
 }

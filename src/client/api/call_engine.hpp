@@ -22,7 +22,7 @@ class CallEngine {
  public:
   struct Options {
     bool forms_group = true;
-    std::optional<KeeperUse> keeper = {};  // It lends its SSH connections to the call.
+    std::optional<KeeperUse> keeper = {};  // The call uses its SSH sessions.
     Remarks* remarks = nullptr;            // It receives warnings, and notes about the servers.
   };
 
@@ -31,7 +31,7 @@ class CallEngine {
   CallEngine(ClientContext context, std::string name, const Options& options);
   CallEngine(CallEngine&&) noexcept = default;
   CallEngine& operator=(CallEngine&&) = delete;
-  // Adds the notes to the remarks, and returns the connections to the keeper.
+  // Adds the notes to the remarks, and leaves a hint for the next call with the keeper.
   ~CallEngine();
 
   // See EngineHandle::run().

@@ -36,7 +36,7 @@ Cluster::Cluster(Runtime& runtime, const ClusterOptions& options, Handlers handl
       servers_({.runtime = runtime,
                 .config = options.config,
                 .link_state = options.link_state,
-                .pool = options.pool,
+                .keeper = options.keeper,
                 .creates_stores = options.forms_group,
                 .must_exist = needs_existing_stores(options)},
                options.remembered_group),
@@ -50,14 +50,6 @@ void Cluster::hand_back_connections() {
         !servers_.is_unusable()) {
       server.state.link->keep();
     }
-  }
-}
-
-void Cluster::forget_requests() {
-  requests_.alive.forget();
-  discovery_.cancel_probes();
-  for (std::size_t index = 0; index < size(); ++index) {
-    servers_[index].requests.drop_all();
   }
 }
 

@@ -34,10 +34,8 @@ class Cluster {
   void open() { discovery_.open(); }
   void enter(GroupFollower& follower) { discovery_.followers().add(follower); }
   void leave(GroupFollower& follower) { discovery_.followers().remove(follower); }
-  // Leaves the working connections to the pool. No request may follow.
+  // Calls Link::keep() on the working connections. No request may follow.
   void hand_back_connections();
-  // No reply arrives after this, not even to an earlier request.
-  void forget_requests();
 
   // A request waits until its server may vote. See RequestQueue for the replies.
   void request(std::shared_ptr<const Requester> requester, const Send& send) {

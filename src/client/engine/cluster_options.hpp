@@ -17,7 +17,7 @@ struct ClusterOptions {
   Config config;
   std::optional<std::string> remembered_group;
   StatePath link_state = {};       // See HostMemory.
-  ConnectionPool* pool = nullptr;  // This lends SSH connections, and must outlive the cluster.
+  KeeperAccess* keeper = nullptr;  // It must outlive the cluster.
   bool forms_group = true;         // Without this, the cluster creates no stores either.
   bool retires_servers = true;     // It retires the former members that it comes across.
   ChangeCompleter complete_change = {};

@@ -22,7 +22,7 @@ struct ConnectionSettings {
   Runtime& runtime;
   Config config;
   StatePath link_state = {};       // See HostMemory.
-  ConnectionPool* pool = nullptr;  // This lends SSH connections, and must outlive the links.
+  KeeperAccess* keeper = nullptr;  // It must outlive the links.
   bool creates_stores = false;
   bool must_exist = false;  // See ServerLinkUse.
   // All limits are set as if replies and handshakes were known to take at least this long.
@@ -41,7 +41,7 @@ struct ConnectionState {
   std::uint64_t link_id = 0;
   bool opening = false;  // A handshake is awaited.
   bool connected = false;
-  bool is_from_pool = false;             // Its handshake may then be an old one.
+  bool is_reused = false;                // Its handshake may then be an old one.
   std::optional<LinkGreeting> greeting;  // This is the latest one, even after a disconnect.
   std::optional<Error> down;
   std::optional<Error> retry_cause;  // A handshake has failed with this, and is being repeated.

@@ -12,7 +12,7 @@ ClusterOptions options_for_cluster(const ClientContext& context, const EngineOpt
   ClusterOptions options = cluster_options(context);
   options.forms_group = engine.forms_group;
   options.retires_servers = engine.retires_servers;
-  options.pool = engine.pool;
+  options.keeper = engine.keeper;
   options.complete_change = engine.complete_change;
   options.forming_refusal = former ? former->refusal : "";
   return options;

@@ -34,7 +34,7 @@ struct EngineOptions {
   bool retires_servers = true;  // See ClusterOptions.
   // The engine serves one blocking call, so it may access files on its own thread.
   bool may_block = false;
-  ConnectionPool* pool = nullptr;  // It must outlive the engine.
+  KeeperAccess* keeper = nullptr;  // It must outlive the engine.
   ChangeCompleter complete_change = {};
   // Receives warnings about the group. It is called on the thread that accesses files.
   std::function<void(const std::string&)> on_warning = {};

@@ -166,9 +166,9 @@ bool GroupDiscovery::may_get_new_address(std::size_t index) const {
 void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   GroupServer& server = servers_[index];
   const ServerIdentity& identity = greeting.identity;
-  // A connection from the pool repeats the handshake that an earlier process received. If that
+  // A connection from the keeper repeats the handshake that an earlier process received. If that
   // names a group of another size, it is probably from before a membership change.
-  if (server.state.is_from_pool && identity.active && identity.proposed &&
+  if (server.state.is_reused && identity.active && identity.proposed &&
       identity.proposed->members.size() != servers_.size()) {
     repeat_handshake(index);
     return;
@@ -274,12 +274,12 @@ bool GroupDiscovery::is_needed(std::size_t index) const {
   return others < majority(servers_.size());
 }
 
-// The end of a connection from the pool says nothing about the server, because its epoch may be
+// The end of a connection from the keeper says nothing about the server, because its epoch may be
 // over. A single reset says little more, and would end every operation that tries only once.
 void GroupDiscovery::on_link_failed(std::size_t index, Error why) {
   GroupServer& server = servers_[index];
-  if (server.state.connected && (server.state.is_from_pool ||
-                                 (is_needed(index) && server.connection.take_second_chance(why)))) {
+  if (server.state.connected &&
+      (server.state.is_reused || (is_needed(index) && server.connection.take_second_chance(why)))) {
     if (!servers_.assembly().votes(index)) {
       servers_.assembly_.on_down(index, why.text);  // Any step to form the group is taken again.
     }
@@ -346,7 +346,7 @@ bool GroupDiscovery::on_wrong_epoch(std::size_t index) {
   const auto least = servers_.pushes() ? kBetweenEpochs : kHurry;  // An SSH login is expensive.
   if (servers_.runtime().steady_now() - server.state.opened < least &&
       (!servers_.capabilities(index).changes_members ||
-       (server.was_reconnected && !server.state.is_from_pool))) {
+       (server.was_reconnected && !server.state.is_reused))) {
     return false;
   }
   servers_.runtime().post(requests_.alive.only([this, index, opened = server.state.opened] {

@@ -57,7 +57,6 @@ class GroupDiscovery final : private QueueOwner {
   void replace_dead_connections(SteadyTime since, SteadyTime::duration length);
   // Reconnects a server, because its handshake may be outdated. No handler of a link may call this.
   void renew_handshake(std::size_t index) { repeat_handshake(index); }
-  void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }
 
   // Returns true if on_ready has been called, and the group is still known.

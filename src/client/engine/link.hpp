@@ -12,12 +12,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "client/backends/capabilities.hpp"
-#include "client/backends/connection_pool.hpp"
 #include "client/backends/connection_purpose.hpp"
 #include "client/engine/external_admin.hpp"
 #include "client/engine/reply_delay.hpp"
@@ -29,6 +29,8 @@
 #include "protocol/wire/request_line.hpp"
 
 namespace dexlock {
+
+struct KeeperAccess;
 
 struct LinkGreeting {
   ServerIdentity identity;
@@ -126,13 +128,13 @@ class Link {
 
   virtual void open() = 0;   // requires: new or down
   virtual void close() = 0;  // no handler is called any more
-  // Nothing more will be asked: if the connection is fit for others, it is left to them. Closes.
+  // Closes the link after a blocking call. It may leave a hint for the next call with the keeper.
   virtual void keep() { close(); }
   // The owner has waited too long, and will use a new link. Returns false if this link has not
   // started anything that could still succeed.
   virtual bool on_overdue() { return true; }
-  // Returns true if the latest handshake belongs to a connection from the pool.
-  [[nodiscard]] virtual bool is_from_pool() const { return false; }
+  // Returns true if the latest handshake is an old one, which the keeper has repeated.
+  [[nodiscard]] virtual bool is_reused() const { return false; }
   // Returns true if the link is known to be down because the other side closed the connection.
   [[nodiscard]] virtual bool was_reset() const { return false; }
   // For a message that says that nothing has greeted yet: what came instead, and where to look.

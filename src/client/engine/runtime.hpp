@@ -27,7 +27,7 @@
 namespace dexlock {
 
 struct ServerLinkUse {
-  ConnectionPool* pool = nullptr;  // Holds SSH connections. It must outlive the link.
+  KeeperAccess* keeper = nullptr;  // It must outlive the link.
   StatePath link_state = {};       // See HostMemory::link_state().
   bool looks = false;              // The link does not create a store.
   // The configuration names the group, so even a link that takes locks creates no store.

@@ -42,7 +42,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
   const std::uint64_t id = state_.link_id = ++links_made_;
   Link::Handlers handlers{.call_delay = call_delay_, .is_needed = handlers_.is_needed};
   handlers.on_greeting = [this, id](const LinkGreeting& greeting) {
-    state_.is_from_pool = state_.link->is_from_pool();
+    state_.is_reused = state_.link->is_reused();
     state_.link_id == id ? handlers_.on_greeting(greeting) : bring_back(id, greeting);
   };
   handlers.on_down = [this, id](Error why) { on_link_down(id, std::move(why)); };
@@ -73,7 +73,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
     };
   }
   return settings_.runtime.make_link(settings_.config, index_, std::move(handlers),
-                                     {.pool = settings_.pool,
+                                     {.keeper = settings_.keeper,
                                       .link_state = settings_.link_state,
                                       .looks = !settings_.creates_stores,
                                       .must_exist = settings_.must_exist,
@@ -267,7 +267,7 @@ void ServerConnection::bring_back(std::uint64_t link_id, const LinkGreeting& gre
   state_.link_id = link_id;
   // The age of a connection that was already in use is not the time of a handshake.
   state_.opened = is_attempt ? place.opened : settings_.runtime.steady_now();
-  state_.is_from_pool = false;
+  state_.is_reused = false;
   place = {};
   handlers_.on_greeting(greeting);
 }

@@ -50,7 +50,7 @@ bool is_same_member(const ServerIdentity& a, const ServerIdentity& b) {
 ServerQueries::ServerQueries(Runtime& runtime, const ClusterOptions& options,
                              const QueryLimits& limits)
     : limits_(limits),
-      settings_{runtime, options.config, options.link_state, options.pool},
+      settings_{runtime, options.config, options.link_state, options.keeper},
       remembered_(options.remembered_group),
       assembly_(new_assembly(config(), remembered_)),
       queues_(config().servers.size()),

@@ -69,7 +69,7 @@ class SshBackend final : public Backend {
                                                                  : misread_paths(remote.path),
                                              .looks = setup.use.looks,
                                              .must_exist = setup.use.must_exist}},
-                          .keeper = static_cast<KeeperAccess*>(setup.use.pool),
+                          .keeper = setup.use.keeper,
                           .may_share_login = setup.use.may_share_login,
                           .state_dir = setup.config.state_dir},
                          std::move(setup.handlers));

@@ -95,7 +95,7 @@ class SshLink final : public ConversationLink {
 
   ~SshLink() override { close(); }
 
-  bool is_from_pool() const override { return offer_.is_reused; }
+  bool is_reused() const override { return offer_.is_reused; }
   bool was_reset() const override { return was_reset_; }
 
   void open() override {
