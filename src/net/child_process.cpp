@@ -147,6 +147,7 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
                            .settings = settings,
                            .descriptors = {in.childs.get(), out.childs.get(), err.childs.get()},
                            .apart = true,
+                           .unwaited = !directory.empty(),  // Its file system may hang.
                            .ready = [&directory] {
                              std::ignore = directory.empty() || ::chdir(directory.c_str()) == 0;
                              return true;

@@ -137,7 +137,7 @@ start_next_holder() {
   nice dex-lock run job -- true
   job
   INVOCATION_ID=2 job
-  has_logins 3
+  has_logins 4
 }
 
 # bats test_tags=timed
@@ -191,6 +191,15 @@ job_leaves_no_session_and_is_never_refused() {
   job
   has_kept_sessions 0
   run -1 grep 'closed by authenticating' "$SSHD_DIR"/[12]/log
+}
+
+@test "a job does not use the session that get-lock has opened with another directory's key" {
+  cp "$SSHD_DIR/client_key" key
+  sed -i 's/IdentityFile .*/IdentityFile key/' "$SSHD_DIR/ssh_config"
+  get-lock x 600 0 20
+  mkdir keyless
+  run ! env -C keyless dex-lock run --try job -- true
+  [[ $output == *"refused the login"* ]]
 }
 
 @test "a relative key in a ProxyCommand causes no refused login" {

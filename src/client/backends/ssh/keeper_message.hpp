@@ -8,6 +8,7 @@
 //                                       direct                  The link has to log in itself.
 //                                       end      SessionEnd     The login or session has failed.
 //   retire                                                      The session takes no more links.
+//   overdue                                                     The session seems to be silent.
 //   seen  TEXT                                                  See Conversation::seen().
 //
 // After `session`, the lines that start with a digit are the server's requests and replies.

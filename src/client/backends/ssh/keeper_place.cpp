@@ -22,7 +22,6 @@
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "net/child_process.hpp"
 #include "os/duration_text.hpp"
-#include "os/platform/abilities.hpp"
 #include "os/platform/descriptors.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/namespaces.hpp"
@@ -41,9 +40,12 @@ constexpr std::string_view kKeeperSocketPrefix = "keeper-";
 
 std::optional<KeeperUse> process_keeper_use;
 
-fs::path keeper_socket(const fs::path& directory, const std::string& context) {
+fs::path keeper_socket(const fs::path& directory, const std::string& version) {
   constexpr std::size_t kDigestLength = 12;
-  const std::string digest = sha256_hex(keeper_protocol() + namespaces_of() + context);
+  const char* const service = std::getenv("INVOCATION_ID");
+  const std::string digest =
+      sha256_hex(fmt::format("{} {} {} {} {}", keeper_protocol(), version, namespaces_of(),
+                             service == nullptr ? "" : service, ::getpriority(PRIO_PROCESS, 0)));
   return directory / (std::string(kKeeperSocketPrefix) + digest.substr(0, kDigestLength));
 }
 
@@ -138,8 +140,7 @@ Result<void> start_keeper(const fs::path& path, const std::string& program) {
 }
 
 bool is_same_user(const std::optional<SocketPeer>& peer) {
-  // Elsewhere, only the mode of the state directory keeps other users away.
-  return !abilities().passes_processes || (peer && peer->user == ::geteuid());
+  return peer && peer->user == ::geteuid();
 }
 
 }  // namespace
@@ -163,16 +164,8 @@ std::string keeper_protocol() {
 }
 
 Result<UniqueFd> call_keeper(const fs::path& directory, const KeeperUse& use) {
-  const char* const service = std::getenv("INVOCATION_ID");
-  const int priority = ::getpriority(PRIO_PROCESS, 0);
-  const std::string special = service == nullptr && priority == 0
-                                  ? ""
-                                  : fmt::format(" {} {}", service ? service : "", priority);
-  const fs::path path = keeper_socket(directory, use.version + special);
+  const fs::path path = keeper_socket(directory, use.version);
   UniqueFd socket = socket_at(path, ::connect);
-  if (socket.get() < 0 && !special.empty()) {
-    socket = socket_at(keeper_socket(directory, use.version), ::connect);
-  }
   if (socket.get() < 0) {
     if (const auto started = start_keeper(path, use.program);
         !started && started.error().code != Errc::held_by_other) {
@@ -195,7 +188,7 @@ Result<fs::path> listen_as_keeper(const fs::path& directory, const std::string& 
 
 bool may_use_keeper(int socket) {
   const auto peer = socket_peer(socket);
-  return is_same_user(peer) && (!peer || namespaces_of(peer->process) == namespaces_of());
+  return is_same_user(peer) && namespaces_of(peer->process) == namespaces_of();
 }
 
 }  // namespace dexlock

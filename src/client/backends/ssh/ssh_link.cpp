@@ -172,7 +172,8 @@ class SshLink final : public ConversationLink {
 
   bool on_overdue() override {
     if (is_relayed_) {
-      keeper_->retire_session();
+      keeper_->write_line("overdue");
+      given_up_ = 0;  // The session may recover, and others may be unable to replace it.
       has_keeper_been_silent = true;
     }
     return is_relayed_ ||
@@ -284,7 +285,7 @@ class SshLink final : public ConversationLink {
             .call = std::move(call),
             .key = short_digest(call_context({"PATH", "USER"}, identity)),
             .purpose = handlers_.purpose ? handlers_.purpose() : ConnectionPurpose(),
-            .given_up = offer_.id,
+            .given_up = given_up_,
             .is_one_shot = options_.keeper != nullptr,
             .needs_directory = needs_directory};
   }
@@ -319,6 +320,7 @@ class SshLink final : public ConversationLink {
   // one-shot call for a lock does not wait for that check, because its requests will show both.
   void on_offer(const KeeperOffer& offer) {
     offer_ = offer;
+    given_up_ = offer.id;
     is_relayed_ = true;
     const bool is_one_shot = options_.keeper != nullptr;
     const auto greeting = start_conversation(offer.greeting, is_one_shot ? offer.seen : "");
@@ -416,7 +418,14 @@ class SshLink final : public ConversationLink {
   void separately(std::function<void(Link&)> call) {
     if (!separate_) {
       Handlers handlers = handlers_;
-      handlers.on_greeting = [this](const LinkGreeting& /*greeting*/) {
+      handlers.on_greeting = [this](const LinkGreeting& greeting) {
+        if (greeting.identity.incarnation != parse_greeting_line(greeting_)->incarnation) {
+          handlers_.on_down(
+              {Errc::no_quorum,
+               options_.call.target.shown +
+                   ": its address now leads to another store; run the command again"});
+          return;
+        }
         is_separate_ready_ = true;
         for (const auto& waiting : std::exchange(*deferred_, {})) {
           waiting(*separate_);
@@ -453,9 +462,10 @@ class SshLink final : public ConversationLink {
   bool was_reset_ = false;
   std::optional<KeeperClient> keeper_;
   std::optional<SshSession> session_;
-  bool is_relayed_ = false;   // The conversation goes through the keeper.
-  bool is_checking_ = false;  // The handshake waits for a reply on an old session.
-  KeeperOffer offer_;         // This is the latest one, even after close().
+  bool is_relayed_ = false;    // The conversation goes through the keeper.
+  bool is_checking_ = false;   // The handshake waits for a reply on an old session.
+  KeeperOffer offer_;          // This is the latest one, even after close().
+  std::int64_t given_up_ = 0;  // See KeeperRequest.
   std::string greeting_;
   boost::asio::steady_timer timer_{loop_};
   Alive timer_guard_;

@@ -50,8 +50,19 @@ UniqueFd accept_connection(int listener, Blocking blocking) {
   return with_flags(::accept(listener, nullptr, nullptr), blocking);
 }
 
-std::optional<SocketPeer> socket_peer(int /*socket*/) {
-  errno = ENOTSUP;
+std::optional<SocketPeer> socket_peer([[maybe_unused]] int socket) {
+#if defined(__linux__)
+  ucred peer{};
+  if (socklen_t size = sizeof(peer);
+      ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0) {
+    return SocketPeer{peer.uid, peer.pid};
+  }
+#elif defined(__APPLE__) || defined(__FreeBSD__) || defined(__NetBSD__) || defined(__OpenBSD__)
+  SocketPeer peer;
+  if (gid_t group{}; ::getpeereid(socket, &peer.user, &group) == 0) {
+    return peer;
+  }
+#endif
   return std::nullopt;
 }
 

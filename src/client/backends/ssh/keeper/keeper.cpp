@@ -147,8 +147,8 @@ class Keeper {
     if (!caller.session) {
       return false;
     }
-    if (line == "retire") {
-      caller.session->is_retired = true;
+    if (line == "retire" || line == "overdue") {
+      (line == "retire" ? caller.session->is_retired : caller.session->is_overdue) = true;
       return true;
     }
     return line == "seen" ? caller.reader.take(caller.session->seen)

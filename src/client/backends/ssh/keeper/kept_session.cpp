@@ -49,6 +49,7 @@ void KeptSession::on_greeting(const std::string& line) {
 
 void KeptSession::on_line(std::string_view line) {
   replied_ = boot_time();
+  is_overdue = false;
   if (!lines_->on_reply(shell_ ? shell_->receive(line) : std::string(line))) {
     fail({{Errc::store_damaged, context.call.target.shown + ": sent an invalid response"}});
   } else if (is_retired && is_over({})) {
@@ -63,7 +64,8 @@ void KeptSession::fail(const SessionEnd& how) {
 }
 
 bool KeptSession::is_silent() const {
-  return lines_->awaits_reply() && boot_time() - std::max(asked_, replied_) >= kSessionSilenceMax;
+  return lines_->awaits_reply() &&
+         (is_overdue || boot_time() - std::max(asked_, replied_) >= kSessionSilenceMax);
 }
 
 bool KeptSession::is_recent() const {

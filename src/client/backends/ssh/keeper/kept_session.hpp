@@ -50,6 +50,7 @@ class KeptSession {
   std::string group;  // This is empty unless the server is a member of one.
   std::string seen;
   std::optional<SessionEnd> end;
+  bool is_overdue = false;  // A caller has waited too long, so it is silent until its next line.
   bool is_retired = false;  // It takes no more callers.
 
  private:

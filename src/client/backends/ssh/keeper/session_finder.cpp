@@ -18,6 +18,8 @@ constexpr std::chrono::milliseconds kLookupSharingWait{500};
 constexpr std::chrono::seconds kLookupWaitMax{5};
 // A search whose caller has left ends at this age.
 constexpr std::chrono::seconds kUnattendedSearchMax{30};
+// Further sessions stay open only while they have callers.
+constexpr std::size_t kOfferedSessionsMax = 64;
 
 void hand_out(SessionSearch& search, const std::shared_ptr<KeptSession>& session) {
   if (const auto on_found = std::exchange(search.on_found, nullptr)) {
@@ -109,6 +111,12 @@ bool SessionFinder::step(SessionSearch& search) {
 
 bool SessionFinder::step_toward_login(SessionSearch& search, const SshDestination& destination) {
   const KeeperRequest& request = search.request;
+  bool can_move =
+      !request.needs_directory && !destination.depends_on_caller && !destination.digest.empty();
+  if (!can_move && !request.is_one_shot) {
+    hand_out(search, nullptr);
+    return false;
+  }
   for (const auto& session : sessions_) {
     if (session->key == request.key && session->destination == destination.digest &&
         !session->is_retired && session->is_recent() && !session->is_silent() &&
@@ -122,8 +130,6 @@ bool SessionFinder::step_toward_login(SessionSearch& search, const SshDestinatio
   }
   // A session must not keep the caller's directory busy, but `Match exec` can select other settings
   // elsewhere.
-  bool can_move =
-      !request.needs_directory && !destination.depends_on_caller && !destination.digest.empty();
   if (can_move && !search.check) {
     search.check
         .emplace(loop_, lookup_command(request.call),
@@ -148,9 +154,10 @@ bool SessionFinder::step_toward_login(SessionSearch& search, const SshDestinatio
 
 // The new session serves the renewals of those that can take no new request.
 void SessionFinder::admit(const std::shared_ptr<KeptSession>& session) {
-  for (const auto& old : sessions_) {
+  for (std::size_t newer = 1; const auto& old : sessions_) {
     old->is_retired |= old->key == session->key && old->group == session->group &&
                        (!old->is_recent() || old->is_silent());
+    old->is_retired = old->is_retired || ++newer > kOfferedSessionsMax;
   }
   sessions_.push_front(session);
   latest_groups_[session->key] = session->group;
