@@ -213,9 +213,10 @@ bool SessionFinder::waits_for_another(const SessionSearch& search,
   }
   return std::ranges::any_of(searches_, [&](const auto& other) {
     const SshCall& theirs = other->request.call;
-    return other->request.key == search.request.key && (other->login || other->check) &&
-           (other->login ? other->login->destination : other->lookup->query->result()->digest) ==
-               digest &&
+    const auto* checked = other->check ? other->lookup->query->result() : nullptr;
+    return other->request.key == search.request.key &&
+           (other->login ? other->login->destination == digest
+                         : checked != nullptr && checked->digest == digest) &&
            waits_long_enough(theirs, search.request.call);
   });
 }

@@ -24,7 +24,7 @@ class NativeSessionTest : public ::testing::Test {
     ASSERT_TRUE(store) << store.error().text;
     acceptor_.emplace(*store, false);
     session_ = make_native_session([this](std::string line) { sent_.push_back(std::move(line)); },
-                                   "server", {});
+                                   "server");
     group_ = {"g1", Epoch{2}, {acceptor_->store().incarnation()}, {"unix:a"}, {"unix:a"}};
     where_ = {"g1", group_.members.front(), Epoch{2}};
   }
