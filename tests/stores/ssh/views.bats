@@ -37,13 +37,13 @@ view() {
   rm -rf "$DEXLOCK_STATE/state/seen"
   case $1 in
     list) dex-lock list ;;
-    # show would otherwise reuse sessions that began before the test changed the servers.
+    # These views would otherwise reuse sessions that began before the test changed the servers.
     json) DEXLOCK_KEEPER_IDLE=0 dex-lock show --json job ;;
     show | once) DEXLOCK_KEEPER_IDLE=0 on_terminal '' nothing dex-lock "$1" job ;;
     top) on_terminal HOLDER key:q dex-lock top --patience 60 ;;
     check) dex-lock check --all --warnings ;;
     metrics) dex-lock metrics ;;
-    inspect) python3 -c 'import dexlock; print(dexlock.Client(config_dir="'"$DEXLOCK_CONF"'").inspect("job"))' ;;
+    inspect) DEXLOCK_KEEPER_IDLE=0 python3 -c 'import dexlock; print(dexlock.Client(config_dir="'"$DEXLOCK_CONF"'").inspect("job"))' ;;
     dashboard)
       beside dash dex-lock dashboard --patience 60 --listen "unix:$PLACE/dash.sock"
       eventually dashboard_has_read
