@@ -239,8 +239,10 @@ END
   cd "$BATS_TEST_TMPDIR/work"
   dex-lock run job -- true 7>file
   wait_for 180 kept
-  # shellcheck disable=SC2046
-  [ -z "$(find $(printf '/proc/%s/cwd /proc/%s/fd ' $({ keepers && kept_sessions; } | sed p)) -lname "$PWD*")" ]
+  local pid
+  for pid in $(keepers) $(kept_sessions); do
+    [ -z "$(find "/proc/$pid/cwd" "/proc/$pid/fd" -lname "$PWD*")" ]
+  done
 }
 
 # bats test_tags=long
@@ -270,7 +272,7 @@ END
   warm
   local keeper
   keeper=$(keepers)
-  [ -z "$(speak open)$(speak =1 =2 =x wait)$(speak '1 N')$(speak "$(printf '%040000d' 0)")" ]
+  [ -z "$(speak open)$(speak '=1' '=2' '=x' wait)$(speak '1 N')$(speak "$(printf '%040000d' 0)")" ]
   get-lock x 30
   [ "$(keepers)" = "$keeper" ]
   [ "$(stat -c %a "$(keeper_socket)")" = 600 ]
